@@ -13,5 +13,6 @@ enum qr_error dp_reason_give(struct dp_reason *ret_reason, enum qr_error error, 
 	/* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): va_start is just above */
 	(void)vsnprintf(ret_reason->text, sizeof(ret_reason->text), format, arguments);
 	va_end(arguments);
+	ret_reason->cause = DP_CAUSE_OTHER;
 	return error;
 }

@@ -159,13 +159,9 @@ static void print_refused_files(struct ctl_options *options)
 	const json_t *texts;
 
 	(void)ctl_api_call(options, &quietly, &status, "/v1/status?brief=1");
-	texts = json_object_get(status, "warnings");
-	for (size_t i = 0; json_is_string(json_array_get(texts, i)); i++) {
-		const char *text = json_string_value(json_array_get(texts, i));
-
-		if (strstr(text, "CLIENT CA REFUSED") == text)
-			ctl_findings_add(&refusals, "%s", text);
-	}
+	texts = json_object_get(status, "refused_files");
+	for (size_t i = 0; json_is_string(json_array_get(texts, i)); i++)
+		ctl_findings_add(&refusals, "%s", json_string_value(json_array_get(texts, i)));
 	ctl_status_print_findings(&refusals, stdout, CTL_STYLE_WARN);
 	ctl_findings_fini(&refusals);
 	json_decref(status);

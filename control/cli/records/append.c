@@ -80,7 +80,7 @@ static void complain_of_refusal(struct append *append, int error)
 	bool is_batch = append->arguments->own->appending.has_expected_offset;
 
 	append->refusal = error;
-	if (error == QUORATE_TOO_LARGE && strstr(quorate_reason(), "--record-max") != NULL) {
+	if (error == QUORATE_TOO_LARGE && dp_admin_cause() == DP_CAUSE_LOG_LIMIT) {
 		ctl_complain("%s", quorate_reason());
 		complain_of_line(append, is_batch ? append->batch.lines[0] : append->lines.count,
 				 "is not in the log");

@@ -195,7 +195,7 @@ static enum ctl_exit connect_to(struct ctl_connection *connection, qr_ns timeout
 		ctl_complain("the nodes at %s speak another version of the protocol: use the "
 			     "'quorate' of their release",
 			     endpoints);
-	} else if (error == QR_TIMED_OUT && dp_admin_reason_has_cause((int)error)) {
+	} else if (error == QR_TIMED_OUT && dp_admin_cause() != DP_CAUSE_UNKNOWN) {
 		ctl_complain("cannot connect to cluster '%s': %s", connection->target.cluster,
 			     quorate_reason());
 	} else if (error == QR_TIMED_OUT || error == QR_NO_QUORUM) {

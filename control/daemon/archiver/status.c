@@ -4,6 +4,7 @@
 #include "control/daemon/archiver/survey.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/cluster/archive_findings.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -144,14 +145,15 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 
 	ENABLED(CTL_SET);
 	if (progress.damage[0] != '\0')
-		ctl_json_append(problems, json_sprintf("ARCHIVE DAMAGED: %s", progress.damage));
+		ctl_json_append(problems, json_sprintf(CTL_ARCHIVE_DAMAGED "%s", progress.damage));
 	if (progress.gap[0] != '\0')
-		ctl_json_append(problems, json_sprintf("ARCHIVE GAP: %s", progress.gap));
+		ctl_json_append(problems, json_sprintf(CTL_ARCHIVE_GAP "%s", progress.gap));
 	warn_of_recall(daemon, cluster, problems);
 	if (progress.silent != 0) {
 		ctl_json_append(
 			problems,
-			json_sprintf("ARCHIVE PINNED: timeline %016" PRIx64
+			json_sprintf(CTL_ARCHIVE_PINNED
+				     "timeline %016" PRIx64
 				     " is silent or damaged, and may keep expired records in "
 				     "the bucket: run 'quorate archive verify', and 'quorate "
 				     "archive retire' if the timeline has ended",
@@ -171,7 +173,8 @@ static void warn_of_local_retention(const struct ctl_state *state, json_t *probl
 
 		if (qr_settings_offload(&settings)) {
 			ctl_json_append(problems,
-					json_sprintf("NO ARCHIVE: the local retention of log '%s' "
+					json_sprintf(CTL_ARCHIVE_ABSENT
+						     "the local retention of log '%s' "
 						     "has no effect; run 'quorate archive enable'",
 						     log->name));
 			return;

@@ -1,6 +1,7 @@
 /* The archive's figures, which appear only while it is on. */
 #include "control/daemon/archiver/archiver.h"
 #include "control/daemon/metrics/print.h"
+#include "control/shared/cluster/archive_findings.h"
 
 #include <string.h>
 
@@ -21,12 +22,12 @@ static const struct ctl_family families[] = {
 	 "Bytes that this node has uploaded."},
 };
 
-static bool has_problem(const json_t *status, const char *kind)
+static bool has_problem(const json_t *status, const char *code)
 {
 	const json_t *problems = json_object_get(status, "problems");
 
 	for (size_t p = 0; json_is_string(json_array_get(problems, p)); p++) {
-		if (strstr(json_string_value(json_array_get(problems, p)), kind) != NULL)
+		if (ctl_archive_has_code(json_string_value(json_array_get(problems, p)), code))
 			return true;
 	}
 	return false;
@@ -41,9 +42,9 @@ void ctl_metrics_archive(struct ctl_page *page, const struct ctl_metrics_input *
 					       (double)ctl_json_number(status, "lag_ms") / 1e3,
 					       (double)ctl_json_number(status, "interval_ms") / 1e3,
 					       strcmp(ctl_json_word(own, "state"), "failed") == 0 ||
-						       has_problem(status, "ARCHIVE DAMAGED"),
+						       has_problem(status, CTL_ARCHIVE_DAMAGED),
 					       json_is_true(json_object_get(status, "pinned")),
-					       has_problem(status, "ARCHIVE GAP"),
+					       has_problem(status, CTL_ARCHIVE_GAP),
 					       (double)ctl_json_number(status, "requests"),
 					       (double)ctl_json_number(status, "uploaded_bytes")}};
 

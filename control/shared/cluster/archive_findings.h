@@ -1,4 +1,7 @@
-/* Sorts the messages of the archive's status, which daemons of any release may have written. */
+/*
+ * Each message of the archive's status begins with a code, which the manual lists. The words after
+ * the code are for people, and decide nothing.
+ */
 #ifndef CTL_CLUSTER_ARCHIVE_FINDINGS_H
 #define CTL_CLUSTER_ARCHIVE_FINDINGS_H
 
@@ -8,12 +11,22 @@
 
 #include <jansson.h>
 
+#define CTL_ARCHIVE_DAMAGED "ARCHIVE DAMAGED: "
+#define CTL_ARCHIVE_GAP "ARCHIVE GAP: "
+#define CTL_ARCHIVE_PINNED "ARCHIVE PINNED: "
+#define CTL_ARCHIVE_ABSENT "NO ARCHIVE: "
+
+static inline bool ctl_archive_has_code(const char *message, const char *code)
+{
+	return strncmp(message, code, strlen(code)) == 0;
+}
+
 /** False for a message about space, or about the past. All others make the cluster unhealthy. */
 static inline bool ctl_archive_is_failure(const char *message)
 {
-	return strncmp(message, "ARCHIVE PINNED", strlen("ARCHIVE PINNED")) != 0 &&
-	       strncmp(message, "ARCHIVE GAP", strlen("ARCHIVE GAP")) != 0 &&
-	       strncmp(message, "NO ARCHIVE", strlen("NO ARCHIVE")) != 0;
+	return !ctl_archive_has_code(message, CTL_ARCHIVE_PINNED) &&
+	       !ctl_archive_has_code(message, CTL_ARCHIVE_GAP) &&
+	       !ctl_archive_has_code(message, CTL_ARCHIVE_ABSENT);
 }
 
 /** The number of failures in the archive's status, which may be NULL. */

@@ -19,8 +19,10 @@
 
 static int checked(struct ctl_groups_request *request, int error)
 {
-	if (error != QUORATE_OK)
+	if (error != QUORATE_OK) {
 		(void)snprintf(request->problem, sizeof(request->problem), "%s", quorate_reason());
+		request->cause = dp_admin_cause();
+	}
 	return error;
 }
 

@@ -8,6 +8,7 @@
 
 #include "control/shared/base/resource.h"
 
+#include "dataplane/client/internal/client.h"
 #include "dataplane/client/quorate.h"
 
 struct ctl_groups_request {
@@ -15,6 +16,7 @@ struct ctl_groups_request {
 	const char *log;
 	const char *group;
 	bool is_group_missing; /* after QUORATE_NOT_FOUND: the log exists, and the group does not */
+	enum dp_cause cause;   /* of a problem that the library reported */
 	char problem[512];     /* "cause: next step" */
 };
 

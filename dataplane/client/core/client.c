@@ -121,6 +121,7 @@ static void explain_choice(const struct quorate_client *client, int error)
 	cause = *quorate_own_reason();
 	(void)DP_REFUSE(QR_OK, "%s (cluster '%s', chosen by %s)", cause.text, client->cluster,
 			client->chosen_by);
+	quorate_own_reason()->cause = cause.cause;
 }
 
 static void serve_connecting(void *context)

@@ -114,6 +114,7 @@ int dp_explain(int error)
 	if (error != QUORATE_OK && error != QUORATE_AGAIN) {
 		(void)dp_reason_give(&reason, QR_OK, "%s: %s", quorate_strerror(error),
 				     step_after(error));
+		reason.cause = DP_CAUSE_UNKNOWN;
 	}
 	return error;
 }
@@ -127,9 +128,15 @@ const char *dp_admin_outage(const struct quorate_client *client, int error)
 	return dp_udp_explain_outage(&client->udp, &outage) ? outage.text : NULL;
 }
 
-bool dp_admin_reason_has_cause(int error)
+enum dp_cause dp_admin_cause(void)
 {
-	return strstr(reason.text, step_after(error)) == NULL;
+	return reason.cause;
+}
+
+int dp_because(enum dp_cause cause, int error)
+{
+	reason.cause = cause;
+	return error;
 }
 
 int quorate_explain(const struct quorate_client *client, int error, const char *verb,
@@ -150,7 +157,7 @@ int quorate_explain(const struct quorate_client *client, int error, const char *
 			(void)dp_reason_give(&reason, QR_OK, "cannot %s '%s': %s; %s", verb, log,
 					     quorate_strerror(error), step);
 		}
-		return error;
+		return dp_because(outage != NULL ? DP_CAUSE_OTHER : DP_CAUSE_UNKNOWN, error);
 	}
 	now_ns = dp_time_now();
 	if (dp_access_is_barred(client->udp.access, now_ns)) {

@@ -6,6 +6,7 @@
 
 #include "consensus/wire/client.h"
 #include "dataplane/client/quorate.h"
+#include "dataplane/host/reason.h"
 
 struct dp_identity;
 
@@ -58,8 +59,10 @@ int dp_admin_connect(const struct quorate_options *options, const struct dp_iden
  * @return borrowed until this thread's next call of the library; NULL: the cause is not known.
  */
 const char *dp_admin_outage(const struct quorate_client *client, int error);
-/** Whether quorate_reason says more about this error than the general advice. */
-bool dp_admin_reason_has_cause(int error);
+/** The cause that belongs to quorate_reason. */
+enum dp_cause dp_admin_cause(void);
+/** Set that cause, after the reason was written. Returns `error`. */
+int dp_because(enum dp_cause cause, int error);
 
 /**
  * What delays a producer or a consumer that is still trying: an enum quorate_error, or QUORATE_OK.

@@ -145,10 +145,13 @@ int dp_handle_check_record(struct dp_handle *handle, uint32_t size_bytes)
 	}
 	if (handle->record_max_bytes == 0 || size_bytes <= handle->record_max_bytes)
 		return QUORATE_OK;
-	return DP_REFUSE(QR_TOO_LARGE,
-			 "the record with its key and headers is over the log's limit of %u bytes: "
-			 "shorten it, or use 'quorate log alter %s --record-max'",
-			 handle->record_max_bytes, handle->log);
+	return dp_because(
+		DP_CAUSE_LOG_LIMIT,
+		DP_REFUSE(
+			QR_TOO_LARGE,
+			"the record with its key and headers is over the log's limit of %u bytes: "
+			"shorten it, or use 'quorate log alter %s --record-max'",
+			handle->record_max_bytes, handle->log));
 }
 
 void dp_handle_end(struct dp_handle *handle, int error)
@@ -173,10 +176,11 @@ int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int er
 	struct dp_reason cause;
 
 	if (error == QUORATE_NOT_FOUND && partition >= handle->partition_count) {
-		return DP_REFUSE(QR_NOT_FOUND,
-				 "log '%s' has no partition %u: choose one from 0 to %u",
-				 dp_settings_show(handle->log, shown), partition,
-				 handle->partition_count - 1);
+		return dp_because(DP_CAUSE_NO_PARTITION,
+				  DP_REFUSE(QR_NOT_FOUND,
+					    "log '%s' has no partition %u: choose one from 0 to %u",
+					    dp_settings_show(handle->log, shown), partition,
+					    handle->partition_count - 1));
 	}
 	(void)quorate_explain(handle->client, error, handle->verb, handle->log);
 	if (error == QUORATE_DENIED) /* rights are those of the whole log */

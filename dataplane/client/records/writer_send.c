@@ -75,10 +75,11 @@ static int measure(uint64_t max_bytes, const struct wire_record *record, uint32_
 										  : UINT64_MAX;
 	}
 	if (size_bytes > max_bytes) {
-		return DP_REFUSE(QR_TOO_LARGE,
-				 "the record with its key and headers is over %" PRIu64
-				 " bytes: shorten it, or raise record_max_bytes",
-				 max_bytes);
+		return dp_because(DP_CAUSE_OWN_LIMIT,
+				  DP_REFUSE(QR_TOO_LARGE,
+					    "the record with its key and headers is over %" PRIu64
+					    " bytes: shorten it, or raise record_max_bytes",
+					    max_bytes));
 	}
 	*ret_size_bytes = (uint32_t)size_bytes;
 	return QUORATE_OK;

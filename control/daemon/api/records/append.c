@@ -37,6 +37,7 @@ struct appending {
 	uint64_t in_doubt;
 	uint64_t end; /* of the partition, after a conflict */
 	int error;    /* the first one */
+	enum dp_cause cause;
 	char *reason;
 	bool has_used_writer;
 	bool needs_writer;  /* a transaction was refused, and the writer must try */
@@ -184,6 +185,7 @@ static void note_error(struct appending *appending, int error)
 {
 	if (appending->error == QUORATE_OK && error != QUORATE_OK) {
 		appending->error = error;
+		appending->cause = dp_admin_cause();
 		appending->reason = ctl_heap_print("%s", error == QUORATE_AGAIN
 								 ? "the client has closed its end"
 								 : quorate_reason());
@@ -416,7 +418,7 @@ static void answer(const struct ctl_http_call *call, struct appending *appending
 			NOTE(CTL_SET);
 		}
 	} else if (appending->stored + appending->in_doubt == 0) {
-		ctl_records_refuse(call, appending->error, appending->reason);
+		ctl_records_refuse(call, appending->error, appending->cause, appending->reason);
 		if (appending->error == QUORATE_CONFLICT)
 			ctl_json_set(call->answer->json, "end", ctl_json_whole(appending->end));
 	} else {

@@ -242,7 +242,7 @@ struct ctl_lease *ctl_clients_take(const struct ctl_http_call *call, enum ctl_le
 	error = (int)ctl_ledger_connect_for(call->daemon->ledger, TIMEOUT_MS, &lease->client);
 	if (error == QUORATE_OK)
 		return lease;
-	ctl_records_refuse(call, QUORATE_TIMED_OUT, quorate_reason());
+	ctl_records_refuse(call, QUORATE_TIMED_OUT, dp_admin_cause(), quorate_reason());
 	ctl_clients_return(lease);
 	return NULL;
 }

@@ -43,7 +43,7 @@ void ctl_records_get_election(const struct ctl_http_call *call)
 	if (error == QUORATE_OK) {
 		call->answer->json = CTL_OBJECT(ELECTION);
 	} else {
-		ctl_records_refuse(call, error, quorate_reason());
+		ctl_records_refuse(call, error, dp_admin_cause(), quorate_reason());
 	}
 	ctl_clients_return(lease);
 }

@@ -46,7 +46,7 @@ static void serve(const struct ctl_http_call *call, action *act,
 	} else if (error == QUORATE_TOO_LARGE) {
 		ctl_api_refuse(call->answer, 409, "too-many", request.problem);
 	} else {
-		ctl_records_refuse(call, error, request.problem);
+		ctl_records_refuse(call, error, request.cause, request.problem);
 	}
 }
 

@@ -511,13 +511,13 @@ static bool fill_page(const struct ctl_http_call *call, struct reading *reading,
 		   (!reading->is_following || dp_admin_needs_large(reading->consumer)))) &&
 		 !ctl_http_is_ending(call->request));
 	if (error == QUORATE_OK && wait_s == 0 && reading->is_following && is_stalled(reading)) {
-		ctl_records_refuse(call, QUORATE_LOCKED,
+		ctl_records_refuse(call, QUORATE_LOCKED, DP_CAUSE_OTHER,
 				   "an undecided transaction holds the next records back: wait for "
 				   "its outcome, or add 'uncommitted'");
 		return false;
 	}
 	if (error != QUORATE_OK) {
-		ctl_records_refuse(call, error,
+		ctl_records_refuse(call, error, dp_admin_cause(),
 				   reading->is_opaque ? "the log holds batches in another "
 							"producer's format: read it with libquorate"
 						      : quorate_reason());
@@ -681,7 +681,7 @@ static bool start(const struct ctl_http_call *call, struct reading *reading)
 					      ctl_gate_allows(call, CTL_RULE_CONSUME, group));
 	}
 	if (error != QUORATE_OK) {
-		ctl_records_refuse(call, error, quorate_reason());
+		ctl_records_refuse(call, error, dp_admin_cause(), quorate_reason());
 		return false;
 	}
 	if (from != NULL && strchr(from, ':') == NULL && strtoull(from, NULL, 10) != 0 &&

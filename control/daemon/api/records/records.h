@@ -9,6 +9,7 @@
 #include "control/daemon/api/api.h"
 #include "control/shared/base/resource.h"
 
+#include "dataplane/client/internal/client.h"
 #include "dataplane/client/internal/records.h"
 
 #define CTL_RECORDS_SLICE_MS 100 /* a write that waits looks this often for its client */
@@ -26,7 +27,8 @@ bool ctl_records_check_log(const struct ctl_http_call *call);
 /** True if a call of the library has not finished, and its result is still wanted. */
 bool ctl_records_keeps_waiting(const struct ctl_http_call *call, int error);
 /** Answer with the problem that stands for an error of the library. @param reason  its words. */
-void ctl_records_refuse(const struct ctl_http_call *call, int error, const char *reason);
+void ctl_records_refuse(const struct ctl_http_call *call, int error, enum dp_cause cause,
+			const char *reason);
 /** The whole reason becomes the detail, because it may quote a record with any punctuation. */
 void ctl_records_problem(const struct ctl_http_call *call, unsigned status, const char *code,
 			 const char *reason);

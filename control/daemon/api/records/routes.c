@@ -117,7 +117,8 @@ void ctl_records_problem(const struct ctl_http_call *call, unsigned status, cons
 		call->answer->retry_after_s = 1;
 }
 
-void ctl_records_refuse(const struct ctl_http_call *call, int error, const char *reason)
+void ctl_records_refuse(const struct ctl_http_call *call, int error, enum dp_cause cause,
+			const char *reason)
 {
 	static const struct {
 		int error;
@@ -136,8 +137,7 @@ void ctl_records_refuse(const struct ctl_http_call *call, int error, const char 
 		{QUORATE_LOCKED, 503, "held-back"},
 	};
 
-	/* The library has one error for both, and only its words tell them apart. */
-	if (error == QUORATE_NOT_FOUND && strstr(reason, "has no partition") != NULL) {
+	if (error == QUORATE_NOT_FOUND && cause == DP_CAUSE_NO_PARTITION) {
 		ctl_records_problem(call, 404, "no-such-partition", reason);
 		return;
 	}
@@ -158,7 +158,7 @@ bool ctl_records_refuse_argument(const struct ctl_http_call *call, const char *f
 	va_start(arguments, format);
 	text = ctl_heap_vprint(format, arguments);
 	va_end(arguments);
-	ctl_records_refuse(call, QUORATE_CONFIG, text);
+	ctl_records_refuse(call, QUORATE_CONFIG, DP_CAUSE_OTHER, text);
 	free(text);
 	return false;
 }

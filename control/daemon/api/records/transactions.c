@@ -27,7 +27,7 @@ void ctl_records_get_transactions(const struct ctl_http_call *call)
 		ctl_transactions_add_readers(lease->client, transactions);
 		call->answer->json = CTL_OBJECT(LIST);
 	} else {
-		ctl_records_refuse(call, QUORATE_TIMED_OUT, quorate_reason());
+		ctl_records_refuse(call, QUORATE_TIMED_OUT, dp_admin_cause(), quorate_reason());
 		json_decref(transactions);
 	}
 	ctl_clients_return(lease);
@@ -77,7 +77,7 @@ static bool run(struct ctl_commit *commit)
 				 "transaction %s may or may not be committed", commit->id);
 		ctl_json_set(call->answer->json, "id", json_string(commit->id));
 	} else if (ctl_http_may_change(call)) {
-		ctl_records_refuse(call, error, quorate_reason());
+		ctl_records_refuse(call, error, dp_admin_cause(), quorate_reason());
 	}
 	ctl_commit_settle(commit, error);
 	return error == QUORATE_OK || (error == QUORATE_IN_DOUBT && commit->key == NULL);
