@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		const uint8_t *end = memchr(data + at, '\n', size_bytes - at);
 		size_t length = end != NULL ? (size_t)(end - data) - at : size_bytes - at;
 		uint64_t base = copy->base.next;
-		struct ctl_registry_outcome outcome;
+		struct ctl_outcome outcome;
 		struct wire_piece piece;
 		bool is_piece = wire_piece_parse(data + at, length, &piece);
 

@@ -19,7 +19,7 @@
 static bool add(struct ctl_registry *registry, json_t *given)
 {
 	struct ctl_registry_refusal refusal;
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 	json_t *normal = given != NULL ? ctl_registration_check(given, NULL, NULL, &refusal) : NULL;
 	uint64_t offset = ctl_registry_next(registry);
 	json_t *record;

@@ -37,7 +37,7 @@ static void finish(struct ctl_registry *registry)
 static bool apply(struct ctl_registry *registry, const void *record, size_t size_bytes)
 {
 	uint64_t index = ctl_registry_index(registry);
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 
 	ctl_registry_apply(registry, ctl_registry_next(registry), record, size_bytes, &outcome);
 	QR_ASSERT(json_is_object(outcome.values));

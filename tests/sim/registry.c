@@ -294,7 +294,7 @@ static const char *advance(struct sim_registry *sim, struct daemon *daemon, cons
 	for (; daemon->next < end; daemon->next++) {
 		const struct sim_registry_record *record = find(sim, log[daemon->next]);
 		uint64_t digest = sim->digests[daemon->next];
-		struct ctl_registry_outcome outcome;
+		struct ctl_outcome outcome;
 
 		if (record == NULL)
 			continue;

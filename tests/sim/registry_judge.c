@@ -155,7 +155,7 @@ static const char *judge_report(const struct trial *trial)
 }
 
 static const char *judge_outcome(const struct trial *trial, struct sim_registry_record *first,
-				 const struct ctl_registry_outcome *outcome)
+				 const struct ctl_outcome *outcome)
 {
 	struct sim_registry_counts *counts = &trial->judge->counts;
 	bool has_changed = ctl_registry_index(trial->judge->registry) != trial->index;
@@ -202,7 +202,7 @@ const char *sim_registry_judge(struct sim_registry_judge *judge, uint64_t offset
 			      .daemon = (qr_node)ctl_json_number(record->args, "daemon"),
 			      .live = ctl_registry_daemons(registry)->live,
 			      .index = ctl_registry_index(registry)};
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 	const char *broken;
 
 	(void)ctl_registry_walk_all(registry, remember, &trial);

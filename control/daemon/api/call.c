@@ -97,7 +97,7 @@ bool ctl_api_take_key(const struct ctl_http_call *call, struct ctl_api_key *ret_
 				 CTL_STATE_ID_END);
 		return false;
 	}
-	if (ctl_state_is_id(given)) {
+	if (ctl_envelope_is_id(given)) {
 		memcpy(ret_key->text, given, strlen(given) + 1);
 		make_id(call->request, ret_key);
 		return true;

@@ -102,7 +102,7 @@ struct request {
 	struct ctl_state *state;
 	uint64_t offset;
 	struct outcome *outcome; /* accepted, without values, until something says otherwise */
-	json_t *root;		 /* owns what follows */
+	const json_t *root;	 /* owns what follows */
 	int version;
 	const char *type;
 	const char *id;
@@ -110,11 +110,6 @@ struct request {
 	uint64_t at_ms;
 	const json_t *args;
 };
-
-/* ---- record.c ---- */
-
-/** Take a record apart; to json_decref(request->root). False: it is none, as the outcome says. */
-bool ctl_state_record_read(const void *bytes, size_t size_bytes, struct request *request);
 
 /* ---- outcomes.c ---- */
 

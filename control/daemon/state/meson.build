@@ -15,7 +15,6 @@ ctl_state_sources = files(
   'operations.c',
   'outcomes.c',
   'properties.c',
-  'record.c',
   'restore.c',
   'snapshot.c',
   'state.c',

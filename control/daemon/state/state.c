@@ -330,24 +330,37 @@ static void apply(struct request *request, struct ctl_outcome *ret_outcome)
 void ctl_state_apply(struct ctl_state *state, uint64_t offset, const void *record,
 		     size_t size_bytes, struct ctl_outcome *ret_outcome)
 {
-	struct request request = {
-		.state = state, .offset = offset, .outcome = ctl_state_outcome_take(offset)};
+	struct ctl_envelope envelope = {0};
 	struct wire_piece piece;
+	bool is_piece = wire_piece_parse(record, size_bytes, &piece);
+	bool is_command = !is_piece && ctl_envelope_read(record, size_bytes, CTL_STATE_VERSION,
+							 &state->later, &envelope);
+	struct request request = {.state = state,
+				  .offset = offset,
+				  .outcome = ctl_state_outcome_take(offset),
+				  .root = envelope.root,
+				  .version = envelope.version,
+				  .type = envelope.type,
+				  .id = envelope.id,
+				  .by = envelope.by,
+				  .at_ms = envelope.at_ms,
+				  .args = envelope.args};
 
 	QR_ASSERT(offset >= state->next && offset < INT64_MAX);
 	ctl_state_outcome_free(state->passing);
 	state->passing = NULL;
 	state->next = offset + 1;
 	state->last = qr_crc32c(0, record, size_bytes);
-	if (wire_piece_parse(record, size_bytes, &piece)) { /* a checkpoint changes nothing */
+	if (is_piece) { /* a checkpoint changes nothing */
 		pass(&request, ret_outcome);
-	} else if (ctl_state_record_read(record, size_bytes, &request)) {
+	} else if (is_command) {
 		apply(&request, ret_outcome);
 	} else {
+		(void)ctl_state_refuse(request.outcome, envelope.problem, "%s", envelope.detail);
 		state->skipped++;
 		pass(&request, ret_outcome);
 	}
-	json_decref(request.root);
+	json_decref(envelope.root);
 }
 
 /* ---- looking ---- */

@@ -19,6 +19,7 @@
 #include "consensus/wire/known.h"
 #include "control/daemon/identity/identity.h"
 #include "control/shared/base/change.h"
+#include "control/shared/base/envelope.h"
 #include "control/shared/base/limits.h"
 #include "control/shared/base/units.h"
 
@@ -31,22 +32,22 @@
 		QR_LOG_SETTINGS(CTL_SINCE, CTL_SINCE, CTL_SINCE)                                   \
 	}))
 #define CTL_SINCE(name, kind, words, max, version, ...) char name[version];
-#define CTL_STATE_VERSION_LARGE 6		/* knows cluster.enlarge */
-#define CTL_STATE_VERSION_REUSE 6		/* reuses the numbers of nodes */
-#define CTL_STATE_VERSION_PROPERTIES 6		/* knows the properties of logs */
-#define CTL_STATE_VERSION_RESTORE 7		/* restores logs and clusters */
-#define CTL_STATE_RECORD_MAX ((size_t)64 << 10) /* bytes */
-#define CTL_STATE_GROUPS_MAX QR_PARTITIONS_MAX	/* of all logs, after cluster.enlarge */
-#define CTL_STATE_GROUPS_SMALL 4096		/* before that record, and of one log */
+#define CTL_STATE_VERSION_LARGE 6      /* knows cluster.enlarge */
+#define CTL_STATE_VERSION_REUSE 6      /* reuses the numbers of nodes */
+#define CTL_STATE_VERSION_PROPERTIES 6 /* knows the properties of logs */
+#define CTL_STATE_VERSION_RESTORE 7    /* restores logs and clusters */
+#define CTL_STATE_RECORD_MAX CTL_ENVELOPE_BYTES_MAX
+#define CTL_STATE_GROUPS_MAX QR_PARTITIONS_MAX /* of all logs, after cluster.enlarge */
+#define CTL_STATE_GROUPS_SMALL 4096	       /* before that record, and of one log */
 #define CTL_STATE_GROUP_FIRST QR_CREATED_FIRST
 #define CTL_STATE_OPERATIONS_MAX 1024 /* kept; the oldest that has ended goes for a new one */
 #define CTL_STATE_OUTCOMES_MAX 1024   /* remembered by id */
-#define CTL_STATE_ID_MAX 64	      /* bytes of a request's id */
-#define CTL_STATE_ID_END "end-of-"    /* so begins that of an operation's end, and no client's */
-#define CTL_STATE_DELETED_MAX 1024    /* logs, the newest, whose groups are known as deleted */
-#define CTL_STATE_STEPS_MAX 64	      /* of them, outcomes of operation.step */
-#define CTL_STATE_BY_MAX 255	      /* bytes kept of who asked; what is longer is cut */
-#define CTL_STATE_TEXT_MAX 1024	      /* bytes kept of a text of an operation; likewise */
+#define CTL_STATE_ID_MAX CTL_ENVELOPE_ID_MAX
+#define CTL_STATE_ID_END "end-of-" /* so begins that of an operation's end, and no client's */
+#define CTL_STATE_DELETED_MAX 1024 /* logs, the newest, whose groups are known as deleted */
+#define CTL_STATE_STEPS_MAX 64	   /* of them, outcomes of operation.step */
+#define CTL_STATE_BY_MAX 255	   /* bytes kept of who asked; what is longer is cut */
+#define CTL_STATE_TEXT_MAX 1024	   /* bytes kept of a text of an operation; likewise */
 
 /** A node that came, moved or left since the configuration was written. */
 struct ctl_state_node {
@@ -125,20 +126,6 @@ struct ctl_operation {
 	uint64_t ended_ms;
 };
 
-/** What came of a record. */
-struct ctl_outcome {
-	bool accepted;
-	bool repeated;	     /* it is the outcome of an earlier record with this id */
-	uint64_t offset;     /* of the record that it is the outcome of */
-	const char *problem; /* refused: a code such as "log-exists"; else NULL */
-	const char *detail;  /* refused: cause and next step */
-	/*
-	 * An object, never NULL. Accepted: what the record gave, such as {"operation": 17}. Refused
-	 * because of an operation: that one.
-	 */
-	const json_t *values;
-};
-
 /** The log and the partition of a group. */
 struct ctl_state_owner {
 	qr_group group;
@@ -148,8 +135,6 @@ struct ctl_state_owner {
 
 struct ctl_state;
 
-/** Whether a request can be named so: 1 to 64 printable characters of ASCII. NULL cannot. */
-bool ctl_state_is_id(const char *id);
 /** The number of partitions of all logs, and each by its position in the order of groups. */
 uint32_t ctl_state_group_count(const struct ctl_state *state);
 const struct ctl_state_owner *ctl_state_owner(const struct ctl_state *state, uint32_t position);

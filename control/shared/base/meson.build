@@ -5,6 +5,7 @@ ctl_base_sources = files(
   'clock.c',
   'complain.c',
   'curl.c',
+  'envelope.c',
   'fields.c',
   'heap.c',
   'json.c',

@@ -10,8 +10,6 @@
 #include "control/shared/registry/order.h"
 #include "control/shared/registry/registry.h"
 
-#define CTL_REGISTRY_ID_MAX 64 /* bytes of a record's id */
-
 /** Snapshots and the ring share it. They read only what never changes: not `index` or `counts`. */
 struct registry_service {
 	struct ctl_registry_service shown; /* first */
@@ -112,8 +110,6 @@ const struct registry_outcome *ctl_registry_outcome_at(const struct ctl_registry
 void ctl_registry_outcomes_fini(struct ctl_registry *registry);
 
 /* ---- record.c ---- */
-
-bool ctl_registry_is_id(const char *id);
 
 /* ---- owners.c, reports.c. False: refused, and nothing has changed. ---- */
 

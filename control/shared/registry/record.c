@@ -25,68 +25,6 @@ static const struct type types[] = {
 	{CTL_RECORD_DELETE, ctl_registry_delete, {"service", "admin"}},
 };
 
-/* ---- the envelope ---- */
-
-bool ctl_registry_is_id(const char *id)
-{
-	size_t length = 0;
-
-	while (id != NULL && id[length] >= ' ' && id[length] <= '~')
-		length++;
-	return length >= 1 && length <= CTL_REGISTRY_ID_MAX && id[length] == '\0';
-}
-
-/* Why it is no record; NULL: it is one. */
-static const char *read_members(const json_t *root, struct registry_request *request)
-{
-	const json_t *at_ms = json_object_get(root, "at_ms");
-
-	request->type = json_string_value(json_object_get(root, "type"));
-	request->id = json_string_value(json_object_get(root, "id"));
-	request->by = json_string_value(json_object_get(root, "by"));
-	request->args = json_object_get(root, "args");
-	request->at_ms = (uint64_t)json_integer_value(at_ms);
-	if (!json_is_object(root))
-		return "it is not a JSON object of at most 64 KiB";
-	if (json_integer_value(json_object_get(root, "v")) < 1)
-		return "it has no version 'v'";
-	if (request->type == NULL)
-		return "it has no 'type'";
-	if (!ctl_registry_is_id(request->id))
-		return "its 'id' is not 1 to 64 printable characters of ASCII";
-	if (request->by == NULL)
-		return "it has no 'by'";
-	if (!json_is_integer(at_ms) || json_integer_value(at_ms) < 0)
-		return "it has no 'at_ms'";
-	return json_is_object(request->args) ? NULL : "it has no 'args'";
-}
-
-static bool read_envelope(struct registry_head *head, const json_t *root,
-			  struct registry_request *request)
-{
-	json_int_t version = json_integer_value(json_object_get(root, "v"));
-	const char *cause = read_members(root, request);
-
-	if (version > CTL_REGISTRY_VERSION) {
-		uint32_t kept = version > UINT32_MAX ? UINT32_MAX : (uint32_t)version;
-
-		if (head->later == 0 || kept < head->later)
-			head->later = kept;
-		(void)ctl_registry_refuse(request->refusal, "later-version",
-					  "the record is of version %lld, and this daemon knows "
-					  "%d: update quorate-controld on this node",
-					  (long long)version, CTL_REGISTRY_VERSION);
-		return false;
-	}
-	if (cause != NULL) {
-		(void)ctl_registry_refuse(request->refusal, "no-record",
-					  "this is not a record of the registry: %s. It was "
-					  "skipped; records are written by quorate-controld",
-					  cause);
-	}
-	return cause == NULL;
-}
-
 /* ---- records of clients ---- */
 
 static const struct type *find_type(const struct registry_request *request)
@@ -192,8 +130,8 @@ static const struct registry_outcome *apply(struct ctl_registry *registry,
 	return NULL;
 }
 
-static struct ctl_registry_outcome repeat(struct ctl_registry *registry,
-					  const struct registry_outcome *earlier)
+static struct ctl_outcome repeat(struct ctl_registry *registry,
+				 const struct registry_outcome *earlier)
 {
 	bool is_accepted = earlier->problem[0] == '\0';
 
@@ -202,7 +140,7 @@ static struct ctl_registry_outcome repeat(struct ctl_registry *registry,
 		registry->values = json_loads(earlier->text, 0, NULL);
 		QR_ASSERT(registry->values != NULL);
 	}
-	return (struct ctl_registry_outcome){
+	return (struct ctl_outcome){
 		.accepted = is_accepted,
 		.repeated = true,
 		.offset = earlier->offset,
@@ -221,34 +159,38 @@ void ctl_registry_pass(struct ctl_registry *registry, uint64_t offset, const voi
 }
 
 void ctl_registry_apply(struct ctl_registry *registry, uint64_t offset, const void *record,
-			size_t size_bytes, struct ctl_registry_outcome *ret_outcome)
+			size_t size_bytes, struct ctl_outcome *ret_outcome)
 {
 	struct ctl_registry_refusal *refusal = &registry->refusal;
-	struct registry_request request = {
-		.offset = offset, .values = json_object(), .refusal = refusal};
+	struct ctl_envelope envelope;
+	bool is_command = ctl_envelope_read(record, size_bytes, CTL_REGISTRY_VERSION,
+					    &registry->head.later, &envelope);
+	const struct registry_request request = {.type = envelope.type,
+						 .id = envelope.id,
+						 .by = envelope.by,
+						 .at_ms = envelope.at_ms,
+						 .offset = offset,
+						 .args = envelope.args,
+						 .values = json_object(),
+						 .refusal = refusal};
 	const struct registry_outcome *earlier = NULL;
-	json_t *root = NULL;
-	json_error_t error;
 
 	ctl_registry_pass(registry, offset, record, size_bytes);
 	json_decref(registry->values);
 	registry->values = request.values;
 	refusal->problem = NULL;
-	if (size_bytes <= CTL_REGISTRY_RECORD_MAX) {
-		root = json_loadb(record, size_bytes, JSON_REJECT_DUPLICATES, &error);
-		QR_ASSERT(root != NULL || json_error_code(&error) != json_error_out_of_memory);
-	}
-	if (read_envelope(&registry->head, root, &request)) {
+	if (is_command) {
 		earlier = apply(registry, &request);
 	} else {
+		(void)ctl_registry_refuse(refusal, envelope.problem, "%s", envelope.detail);
 		registry->head.skipped++;
 	}
-	json_decref(root);
+	json_decref(envelope.root);
 	if (earlier != NULL) {
 		*ret_outcome = repeat(registry, earlier);
 		return;
 	}
-	*ret_outcome = (struct ctl_registry_outcome){
+	*ret_outcome = (struct ctl_outcome){
 		.accepted = refusal->problem == NULL,
 		.offset = offset,
 		.problem = refusal->problem,

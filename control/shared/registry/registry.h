@@ -10,11 +10,12 @@
 #define CTL_SERVICES_REGISTRY_REGISTRY_H
 
 #include "consensus/base/error.h"
+#include "control/shared/base/envelope.h"
 #include "control/shared/registry/instance.h"
 
 #define CTL_REGISTRY_VERSION 1
-#define CTL_REGISTRY_RECORD_MAX ((size_t)64 << 10) /* bytes */
-#define CTL_REGISTRY_BATCH_MAX 1000		   /* items of a list, if their bytes fit */
+#define CTL_REGISTRY_RECORD_MAX CTL_ENVELOPE_BYTES_MAX
+#define CTL_REGISTRY_BATCH_MAX 1000 /* items of a list, if their bytes fit */
 #define CTL_REGISTRY_SERVICES_MAX 50000
 #define CTL_REGISTRY_INSTANCES_MAX 250000	       /* in one service, or in all */
 #define CTL_REGISTRY_BYTES_MAX ((size_t)128 << 20)     /* all registrations as compact JSON */
@@ -68,16 +69,6 @@
  */
 #define CTL_RECORD_REPORT "health.report"
 
-/** What came of a record; as struct ctl_outcome of the control state. */
-struct ctl_registry_outcome {
-	bool accepted;
-	bool repeated;	      /* it is the outcome of an earlier record with this id */
-	uint64_t offset;      /* of the record that it is the outcome of */
-	const char *problem;  /* refused: a code; else NULL */
-	const char *detail;   /* refused: cause and next step */
-	const json_t *values; /* an object, never NULL */
-};
-
 struct ctl_registry;
 
 struct ctl_registry *ctl_registry_create(void);
@@ -89,7 +80,7 @@ void ctl_registry_destroy(struct ctl_registry *registry);
  * @param offset  above that of the record before.
  */
 void ctl_registry_apply(struct ctl_registry *registry, uint64_t offset, const void *record,
-			size_t size_bytes, struct ctl_registry_outcome *ret_outcome);
+			size_t size_bytes, struct ctl_outcome *ret_outcome);
 /**
  * What a client's record would give now, but for "index"; nothing changes. Under the lock.
  * @return a new reference to the values; NULL: it would be refused.

@@ -172,7 +172,7 @@ static bool read_instance(struct ctl_registry *registry, struct item *item)
 
 static bool read_outcome(struct ctl_registry *registry, struct item *item)
 {
-	struct registry_outcome draft = {.id = text_of(item, take(item), CTL_REGISTRY_ID_MAX)};
+	struct registry_outcome draft = {.id = text_of(item, take(item), CTL_ENVELOPE_ID_MAX)};
 	const json_t *result;
 	char *values = NULL;
 
@@ -188,7 +188,7 @@ static bool read_outcome(struct ctl_registry *registry, struct item *item)
 	}
 	item->is_bad |= draft.text == NULL ||
 			strlen(draft.text) >= sizeof(registry->refusal.detail) ||
-			!ctl_registry_is_id(draft.id) ||
+			!ctl_envelope_is_id(draft.id) ||
 			ctl_registry_outcome_find(registry, draft.id) != NULL;
 	if (!item->is_bad)
 		ctl_registry_outcome_add(registry, &draft);

@@ -206,7 +206,7 @@ enum qr_error ctl_catalog_submit(struct ctl_catalog *catalog,
 {
 	char *text = ctl_ledger_text(record);
 	enum qr_error error = text == NULL ? QR_MALFORMED : ctl_catalog_catch_up(catalog, timeout);
-	struct ctl_registry_outcome got;
+	struct ctl_outcome got;
 
 	if (error == QR_OK && strlen(text) > CTL_REGISTRY_RECORD_MAX)
 		error = QR_TOO_LARGE;

@@ -24,7 +24,7 @@ void ctl_copy_destroy(struct ctl_copy *copy)
 }
 
 bool ctl_copy_apply(struct ctl_copy *copy, uint64_t offset, const void *record, size_t size_bytes,
-		    struct ctl_registry_outcome *ret_outcome)
+		    struct ctl_outcome *ret_outcome)
 {
 	struct wire_piece piece;
 

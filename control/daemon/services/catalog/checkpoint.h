@@ -20,7 +20,7 @@ struct ctl_copy *ctl_copy_create(void);
 void ctl_copy_destroy(struct ctl_copy *copy);
 /** @return false: it was a piece, which has no outcome. */
 bool ctl_copy_apply(struct ctl_copy *copy, uint64_t offset, const void *record, size_t size_bytes,
-		    struct ctl_registry_outcome *ret_outcome);
+		    struct ctl_outcome *ret_outcome);
 
 /** Its states are `struct ctl_copy`. */
 extern const struct ctl_checkpoint_codec ctl_copy_codec;

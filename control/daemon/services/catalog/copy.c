@@ -100,18 +100,7 @@ static void destroy(void *copy)
 static void apply(void *copy, uint64_t offset, const void *record, size_t size_bytes,
 		  struct ctl_outcome *ret_outcome)
 {
-	struct ctl_registry_outcome outcome;
-
-	if (!ctl_copy_apply(copy, offset, record, size_bytes, &outcome))
-		return;
-	*ret_outcome = (struct ctl_outcome){
-		.accepted = outcome.accepted,
-		.repeated = outcome.repeated,
-		.offset = outcome.offset,
-		.problem = outcome.problem,
-		.detail = outcome.detail,
-		.values = outcome.values,
-	};
+	(void)ctl_copy_apply(copy, offset, record, size_bytes, ret_outcome);
 }
 
 static uint64_t next(const void *state)

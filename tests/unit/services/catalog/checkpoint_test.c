@@ -39,7 +39,7 @@ static int tear_down(void **state)
 
 static bool apply(struct ctl_copy *copy, uint64_t offset)
 {
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 	const char *record = story.records[offset];
 
 	return ctl_copy_apply(copy, offset, record, strlen(record), &outcome) && outcome.accepted;

@@ -21,7 +21,7 @@ static inline bool rig_apply(struct ctl_registry *registry, const char *type, co
 				   "type", type, "id", json_sprintf("%lu", offset), "by", by,
 				   "at_ms", 1, "args", "instances", instances);
 	char *text = json_dumps(record, JSON_COMPACT);
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 
 	ctl_registry_apply(registry, offset, text, strlen(text), &outcome);
 	free(text);

@@ -37,7 +37,7 @@ static void apply(struct ctl_catalog *catalog, const char *type, const json_t *a
 	json_t *record = json_pack("{s:i, s:s, s:s, s:s, s:i, s:o}", "v", 1, "type", type, "id", id,
 				   "by", OWNER, "at_ms", 1, "args", json_deep_copy(args));
 	char *text = json_dumps(record, JSON_COMPACT);
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 
 	ctl_registry_apply(catalog->registry, offset, text, strlen(text), &outcome);
 	(void)eventfd_write(catalog->event_fd, 1);

@@ -40,7 +40,7 @@ static char *record_of(const struct world *world, const char *type, json_t *args
 
 static void append(struct world *world, char *record)
 {
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 
 	world->log = ctl_heap_resize(world->log, world->log_count + 1, sizeof(char *));
 	world->log[world->log_count] = record;
@@ -102,7 +102,7 @@ static bool has_log(const struct world *world, qr_node node)
 
 static void apply_log(struct world *world, struct world_daemon *daemon)
 {
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 
 	for (uint64_t at = ctl_registry_next(daemon->registry); at < world->log_count; at++) {
 		ctl_registry_apply(daemon->registry, at, world->log[at], strlen(world->log[at]),

@@ -58,7 +58,7 @@ static void apply(const char *type, json_t *args)
 				   json_sprintf("%llu", (unsigned long long)offset), "by", "ada",
 				   "at_ms", (json_int_t)AT_MS, "args", args);
 	char *text = json_dumps(record, JSON_COMPACT);
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 
 	ctl_registry_apply(registry, offset, text, strlen(text), &outcome);
 	ctl_catalog_unlock(NULL);

@@ -31,7 +31,7 @@ static const char *add(struct load *load, uint32_t count)
 			       load->count, count);
 	char *record = ctl_heap_resize(text, 2 * CTL_REGISTRY_RECORD_MAX, 1);
 	char *end = record + strlen(record);
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 
 	for (uint32_t n = load->count; n < load->count + count; n++) {
 		end += sprintf(end,

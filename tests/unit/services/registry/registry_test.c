@@ -18,7 +18,7 @@
 
 #define ASSERT_GIVES(outcome, name, number)                                                        \
 	do {                                                                                       \
-		struct ctl_registry_outcome got = outcome;                                         \
+		struct ctl_outcome got = outcome;                                                  \
 		assert_string_equal(got.accepted ? "" : got.detail, "");                           \
 		assert_true(json_is_integer(json_object_get(got.values, name)));                   \
 		assert_int_equal(ctl_json_number(got.values, name), number);                       \
@@ -26,7 +26,7 @@
 #define ASSERT_REFUSED(outcome, code)                                                              \
 	do {                                                                                       \
 		uint64_t before = ctl_registry_index(registry);                                    \
-		struct ctl_registry_outcome got = outcome;                                         \
+		struct ctl_outcome got = outcome;                                                  \
 		assert_string_equal(got.accepted ? "accepted" : got.problem, code);                \
 		assert_int_equal(ctl_registry_index(registry), before);                            \
 	} while (0)
@@ -49,19 +49,19 @@ static int tear_down(void **state)
 	return 0;
 }
 
-static struct ctl_registry_outcome ask(const char *type, const char *by, json_t *args)
+static struct ctl_outcome ask(const char *type, const char *by, json_t *args)
 {
 	return registry_rig_apply(registry, type, NULL, by, args);
 }
 
-static struct ctl_registry_outcome put(const char *by, const char *service, const char *id,
-				       const char *members)
+static struct ctl_outcome put(const char *by, const char *service, const char *id,
+			      const char *members)
 {
 	return ask(CTL_RECORD_REGISTER, by,
 		   JSON("{'instances':[{'service':'%s','id':'%s',%s}]}", service, id, members));
 }
 
-static struct ctl_registry_outcome take(const char *by, const char *id, bool is_admin)
+static struct ctl_outcome take(const char *by, const char *id, bool is_admin)
 {
 	return ask(CTL_RECORD_DEREGISTER, by,
 		   JSON("{'instances':[{'service':'s','id':'%s'}],'admin':%s}", id,
@@ -77,7 +77,7 @@ static json_t *write_report(qr_node daemon, const char *lists)
 		    daemons->reports[daemon], daemons->roster, lists[0] != '\0' ? "," : "", lists);
 }
 
-static struct ctl_registry_outcome report(qr_node daemon, const char *lists)
+static struct ctl_outcome report(qr_node daemon, const char *lists)
 {
 	return ask(CTL_RECORD_REPORT, "node", write_report(daemon, lists));
 }
@@ -185,7 +185,7 @@ static void a_batch_has_all_of_its_effect_or_none(void **state)
 static void a_repeated_request_gets_its_first_outcome(void **state)
 {
 	json_t *args = JSON("{'instances':[{'service':'s','id':'a'," AT "}]}");
-	struct ctl_registry_outcome again;
+	struct ctl_outcome again;
 	struct ctl_registry *restored;
 
 	(void)state;
@@ -270,9 +270,9 @@ static void lookups_are_ordered(void **state)
 	free(ids);
 }
 
-static struct ctl_registry_outcome apply_text(const char *text)
+static struct ctl_outcome apply_text(const char *text)
 {
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 
 	ctl_registry_apply(registry, ctl_registry_next(registry), text, strlen(text), &outcome);
 	return outcome;

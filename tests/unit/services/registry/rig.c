@@ -39,11 +39,11 @@ char *registry_rig_record(const char *type, const char *id, const char *by, uint
 	return text;
 }
 
-struct ctl_registry_outcome registry_rig_apply(struct ctl_registry *registry, const char *type,
-					       const char *id, const char *by, json_t *args)
+struct ctl_outcome registry_rig_apply(struct ctl_registry *registry, const char *type,
+				      const char *id, const char *by, json_t *args)
 {
 	uint64_t offset = ctl_registry_next(registry);
-	struct ctl_registry_outcome outcome;
+	struct ctl_outcome outcome;
 	char own[32];
 	char *text;
 

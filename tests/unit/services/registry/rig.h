@@ -12,8 +12,8 @@ json_t *registry_rig_json(const char *format, ...) __attribute__((format(printf,
 char *registry_rig_record(const char *type, const char *id, const char *by, uint64_t at_ms,
 			  json_t *args);
 /** Apply it at the next offset, which is also its time and, for NULL, its id. Takes `args` over. */
-struct ctl_registry_outcome registry_rig_apply(struct ctl_registry *registry, const char *type,
-					       const char *id, const char *by, json_t *args);
+struct ctl_outcome registry_rig_apply(struct ctl_registry *registry, const char *type,
+				      const char *id, const char *by, json_t *args);
 /** The pieces, a line each; thaws `frozen`. To free(). */
 char *registry_rig_save(struct ctl_registry_frozen *frozen);
 /** From such lines. Errors: those of ctl_registry_restore; QR_NOT_FOUND: the end is missing. */

@@ -49,7 +49,7 @@ static void a_frozen_registry_outlives_all_changes(void **state)
 		json_t *args = JSON("{'daemon':1,'after':%u,'roster':0,'holds':[{'service':'s',"
 				    "'id':'%u','registered':%u}]}",
 				    id, id, id + 1);
-		struct ctl_registry_outcome outcome =
+		struct ctl_outcome outcome =
 			registry_rig_apply(registry, CTL_RECORD_REPORT, NULL, "node", args);
 
 		assert_int_equal(ctl_json_number(outcome.values, "applied"), 1);
@@ -122,7 +122,7 @@ static struct ctl_registry *of_the_page(void)
 	char *records = examples("{\"v\":1,");
 
 	for (const char *line = records; *line != '\0'; line += strcspn(line, "\n") + 1) {
-		struct ctl_registry_outcome outcome;
+		struct ctl_outcome outcome;
 
 		ctl_registry_apply(registry, ctl_registry_next(registry), line, strcspn(line, "\n"),
 				   &outcome);
