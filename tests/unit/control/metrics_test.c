@@ -228,12 +228,13 @@ static void cores_tell_what_they_know(void **state)
 
 static void the_daemon_tells_of_itself(void **state)
 {
+	static struct ctl_tally tally;
 	struct ctl_metrics_self self = {
 		.started_ms = 1766000000500,
 		.controller = true,
 		.ledger = {.following = true, .applied = 90, .end = 100},
 		.http.answered = {[2] = 17, [4] = 3},
-		.tally = &(struct ctl_tally){0},
+		.tally = &tally,
 		.draining = 0x8,
 	};
 
