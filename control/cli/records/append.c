@@ -18,6 +18,7 @@
 #include "control/shared/base/units.h"
 #include "control/shared/records/batch.h"
 #include "control/shared/records/input.h"
+#include "dataplane/client/internal/client.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -11,6 +11,7 @@
 #include "control/cli/terminal/rows.h"
 #include "control/shared/cluster/transactions.h"
 #include "control/shared/records/input.h"
+#include "dataplane/client/internal/client.h"
 #include "dataplane/client/internal/records.h"
 
 #include <errno.h>
