@@ -142,11 +142,14 @@ static enum ctl_exit await(const struct ctl_arguments *arguments, json_t *operat
 	return ctl_operation_follow(json_incref(operation), arguments);
 }
 
+/* The path needs plain digits, which are never longer than what was typed, such as "1,234". */
 static void read_number(void *field, char *text, struct argp_state *state)
 {
-	if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0' ||
-	    ctl_units_parse_u64(text, INT64_MAX, &(uint64_t){0}) != QR_OK)
+	uint64_t number = 0;
+
+	if (ctl_units_parse_u64(text, INT64_MAX, &number) != QR_OK)
 		ctl_usage_refuse(state, "'%s' is not an operation: give its number", text);
+	(void)snprintf(text, strlen(text) + 1, "%llu", (unsigned long long)number);
 	*(const char **)field = text;
 }
 
