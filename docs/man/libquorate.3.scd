@@ -56,6 +56,9 @@ An acknowledged record is on stable media on a commit quorum of the replicas, by
 
 The library loads libcurl and libjansson when it first needs a control daemon: for a ticket, or for services.
 
+It works with nodes and control daemons of its own release, the previous one and the next one. Where an older node cannot serve a call, the call fails with
+*QUORATE_WRONG_VERSION* or *QUORATE_UNSUPPORTED*: upgrade that node.
+
 # WHICH CLUSTER
 
 A program that names no endpoints, as in *quorate_connect*(NULL, &client), finds its cluster and its credentials as *quorate*(1) does. It uses the first of these that is set:

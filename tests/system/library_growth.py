@@ -139,6 +139,13 @@ def new_log(nodes):
     equal(lib.quorate_append_wait(producer, b"four", c_size_t(4), None), TOO_LARGE, "a larger record")
 
 
+def ignored_ticket(nodes):
+  """The setting ticket has no effect, as the header says"""
+  with connected(nodes, ticket="anything") as client:
+    producer = c_void_p()
+    equal(lib.quorate_producer_open(client, b"demo", 8, None, byref(producer)), OK, "open")
+
+
 def repeated_calls(nodes):
   """A program that repeats interrupted calls appends and reads every record once"""
   run_program(nodes, "signals", "demo", 4)
@@ -225,4 +232,4 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([headers, uninterrupted, event_loop, new_log, repeated_calls, interrupted_append, abandoned_append, ctrl_c], make)
+  tap.run([headers, uninterrupted, event_loop, new_log, ignored_ticket, repeated_calls, interrupted_append, abandoned_append, ctrl_c], make)
