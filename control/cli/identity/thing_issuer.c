@@ -45,11 +45,15 @@ static void read_mapping(void *body, char *text, struct argp_state *state)
 
 static void read_keys(void *body, char *file, struct argp_state *state)
 {
-	json_t *set = json_load_file(file, JSON_REJECT_DUPLICATES, NULL);
+	char *problem = NULL;
+	json_t *set = ctl_json_read_file(file, &problem);
 	json_t *keys = json_object_get(set, "keys");
 
+	if (file[0] != '\0' && set == NULL)
+		ctl_usage_refuse(state, "%s; give a JWKS", problem);
 	if (file[0] != '\0' && !json_is_array(keys))
 		ctl_usage_refuse(state, "%s cannot be read as a JWKS: {\"keys\": [...]}", file);
+	free(problem);
 	ctl_request_set(body, "keys", keys != NULL ? json_incref(keys) : json_null());
 	json_decref(set);
 }

@@ -38,13 +38,13 @@ static const char delete_doc[] = "Delete a user. Its logins, tokens and tickets 
 
 static void read_scram_file(void *body, char *path, struct argp_state *state)
 {
-	json_error_t error;
-	json_t *keys = json_load_file(path, 0, &error);
+	char *problem = NULL;
+	json_t *keys = ctl_json_read_file(path, &problem);
 	const char *member;
 	json_t *value;
 
-	if (keys == NULL && json_error_code(&error) == json_error_cannot_open_file)
-		ctl_usage_refuse(state, "%s", error.text);
+	if (keys == NULL)
+		ctl_usage_refuse(state, "%s; give a file of SCRAM keys", problem);
 	if (json_object_size(keys) == 0) {
 		ctl_usage_refuse(state,
 				 "%s has no SCRAM keys: see " QUORATE_DOCDIR "/kafka/moving.md",

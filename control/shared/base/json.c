@@ -8,7 +8,9 @@
 #include "control/shared/base/terminal.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/host/text.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -231,4 +233,22 @@ void ctl_json_set_settings(json_t *object, const struct qr_log_settings *setting
 				     ctl_json_setting(settings, row));
 		}
 	}
+}
+
+json_t *ctl_json_read_file(const char *path, char **ret_problem)
+{
+	struct dp_text_file file;
+	json_error_t error;
+	json_t *value;
+
+	if (dp_text_read(open(path, O_RDONLY | O_CLOEXEC), (size_t)1 << 20, &file) != QR_OK) {
+		*ret_problem = ctl_heap_print("%s %s", path, file.problem);
+		return NULL;
+	}
+	value = json_loads(file.text, JSON_REJECT_DUPLICATES, &error);
+	dp_text_fini(&file);
+	if (value == NULL) /* The parser's message might quote a secret. */
+		*ret_problem = ctl_heap_print("%s:%d: not JSON, or a member comes twice", path,
+					      error.line);
+	return value;
 }

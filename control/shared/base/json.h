@@ -51,5 +51,7 @@ void ctl_json_make_plain(json_t *object, FILE *stream);
 json_t *ctl_json_setting(const struct qr_log_settings *settings, unsigned row);
 /** Set the members that a record or a snapshot has for the log of `group`. */
 void ctl_json_set_settings(json_t *object, const struct qr_log_settings *settings, qr_group group);
+/** Read a file of up to 1 MiB. Returns NULL with a problem, which the caller frees. */
+json_t *ctl_json_read_file(const char *path, char **ret_problem);
 
 #endif

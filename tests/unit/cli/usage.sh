@@ -119,6 +119,11 @@ machines 10.0.0.1 10.0.0.2 10.0.0.2
 expect 'a majority on one machine' 0 'nodes 2,3 are on the same machine' config check machines.ini
 expect 'problems as JSON' 2 '"line": 5' config check bad.ini -o json
 expect 'a configuration that is no file' 2 'cannot be read: Is a directory' config check .
+printf '\xff\xfe[\0' >wide.txt
+expect 'a configuration in UTF-16' 2 'is UTF-16: convert' config check wide.txt
+expect 'SCRAM keys in UTF-16' 2 'is UTF-16: convert' user create eve --scram-file wide.txt
+printf '\xef\xbb\xbf{"roles": []}\r\n' >marked.json
+expect 'JSON with a byte order mark is read' 2 'must hold only SCRAM keys' user create eve --scram-file marked.json
 printf '[services]\ndirectory = %s/services\n' "$work" | cat good.ini - >services.ini
 expect 'a missing directory of services is named' 0 'services was not checked' config check services.ini
 mkdir services
