@@ -1,9 +1,6 @@
 /*
- * HEALTH: whether a core's replicas are what they should be, for the CLI and for monitoring.
- *
- * It is asked with STATUS, from group WIRE_HEALTH_FIRST on, and answered with STATUS_REPLY in
- * another form (wire_status_reply.is_health). A node that does not know the question answers in the
- * ordinary form, without groups: the asker learns at once that there is no more to be had.
+ * Whether a node and its replicas are what they should be, for the CLI and for monitoring. A
+ * STATUS_REPLY with rows has the node's health, and each row that of one replica (rows.h).
  * Byte table: docs/formats/wire.md.
  */
 #ifndef QR_WIRE_HEALTH_H
@@ -13,11 +10,6 @@
 #include "consensus/base/configuration.h"
 #include "consensus/wire/network.h"
 
-#define WIRE_HEALTH_FIRST 0x80000000u  /* added to the position of the first group wanted */
-#define WIRE_HEALTH_SPACE 0x40000000u  /* added too, for the fields of form 2 */
-#define WIRE_HEALTH_UPKEEP 0x20000000u /* added to both, for the fields of form 3 */
-#define WIRE_HEALTH_FLAGS (WIRE_HEALTH_FIRST | WIRE_HEALTH_SPACE | WIRE_HEALTH_UPKEEP)
-#define WIRE_HEALTH_GROUPS 8 /* in one reply */
 #define WIRE_HEALTH_PEERS (QR_MEMBERS_MAX - 1)
 #define WIRE_LAG_UNKNOWN UINT64_MAX
 #define WIRE_ARCHIVE_ALL INT64_MAX /* the mark that a closed log wants before its deletion */
@@ -80,35 +72,23 @@ struct wire_health {
 	bool deletion_paused;	   /* nothing is given up for its age, because clocks differ */
 	uint64_t disk_total_bytes; /* of the file system of the data directory; 0: not known */
 	uint64_t disk_free_bytes;
-	bool has_space_fields;	 /* the reply has the next two, and the peers' `lags_retention` */
-	uint64_t disk_full_in_s; /* at the recent rate; 0: the disk is not filling */
+	uint64_t disk_full_in_s;       /* at the recent rate; 0: the disk is not filling */
 	uint64_t certificate_expiry_s; /* of its daemon, since 1970; 0: no expiry is near */
 	uint8_t mode;		       /* enum seal_mode */
 	uint8_t key_count;	       /* of the cluster's keys that it has; 0: none */
 	uint32_t key;		       /* the id of the one in use */
 	uint32_t key_sum;	       /* seal_keyring_sum */
-	bool has_upkeep_fields; /* the reply has the next three, and the groups' fields of form 3 */
-	uint64_t settled_ns;	/* the agreed time without a leap of the last hour; 0: not known */
-	bool uses_archive;	/* the archive is on, or a log has a local retention */
-	qr_nodes upgraded;	/* the nodes that this node knows to support log format 4 */
-	uint8_t network;	/* enum wire_network, of the core that answers */
-	uint32_t group_count;
-	struct wire_health_group groups[WIRE_HEALTH_GROUPS];
+	uint64_t settled_ns; /* the agreed time without a leap of the last hour; 0: not known */
+	bool uses_archive;   /* the archive is on, or a log has a local retention */
+	qr_nodes upgraded;   /* all nodes, or daemons of 0.5.0 would withhold features */
+	uint8_t network;     /* enum wire_network, of the core that answers */
 };
-
-/* As for STATUS_REPLY: add groups while they fit, and let the asker page. */
-#define WIRE_HEALTH_REPLY_BYTES 72			  /* without the groups */
-#define WIRE_HEALTH_SPACE_BYTES 16			  /* more with has_space_fields */
-#define WIRE_HEALTH_UPKEEP_BYTES 18			  /* more with has_upkeep_fields, */
-#define WIRE_HEALTH_GROUP_UPKEEP_BYTES (33 + WIRE_TABLES) /* and then for each group */
-#define WIRE_HEALTH_GROUP_BYTES 40			  /* without the peers */
-#define WIRE_HEALTH_PEER_BYTES 10
 
 /** What follows the total and the position of the first group: for the codec of STATUS_REPLY. */
 void wire_put_health(struct qr_writer *writer, const struct wire_health *health);
-/** Marks the reader as failed where the bytes cannot be. The caller sets the `has_` fields. */
+/** Marks the reader as failed where the bytes cannot be. */
 void wire_get_health(struct qr_reader *reader, struct wire_health *ret_health);
-/** One group with all its fields, as a part of a row. */
+/** One group, as a part of a row. */
 void wire_put_health_row(struct qr_writer *writer, const struct wire_health_group *group);
 void wire_get_health_row(struct qr_reader *reader, struct wire_health_group *ret_group);
 

@@ -1,5 +1,5 @@
 /*
- * Dense pages of HEALTH, DESCRIPTION and RAFT. Neighbouring partitions are much alike, so each row
+ * Dense pages of STATUS, DESCRIPTION and RAFT. Neighbouring partitions are much alike, so each row
  * holds only the bytes in which it differs from the row before. Byte table: docs/formats/wire.md.
  */
 #ifndef QR_WIRE_ROWS_H
@@ -7,15 +7,16 @@
 
 #include "consensus/wire/client.h"
 
-#define WIRE_ROWS 0x10000000u /* added to the first position; releases up to 0.3.0 send no rows */
-#define WIRE_REPLICA_ROWS (WIRE_HEALTH_FLAGS | WIRE_ROWS)
+/* Added to the first position of a DESCRIBE or of a STATUS, these ask for rows. */
+#define WIRE_ROWS 0x10000000u
+#define WIRE_REPLICA_ROWS 0xf0000000u
 #define WIRE_ROW_BYTES_MAX 504
 
-/* Releases up to 0.4.0 do not know these messages, and neither does wire_next. */
+/* wire_next does not know these messages. */
 #define WIRE_RAFT_ROWS 12
 #define WIRE_DELAYS 53
 
-/** What STATUS, HEALTH and MEMBERS tell of one replica. */
+/** What a core tells of one replica. */
 struct wire_replica_row {
 	struct wire_status_group status;
 	struct wire_health_group health;

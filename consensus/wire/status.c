@@ -236,17 +236,6 @@ static void get_counters(struct qr_reader *reader, struct wire_status_reply *ret
 	}
 }
 
-enum form { FORM_STATUS, FORM_HEALTH, FORM_HEALTH_WITH_SPACE, FORM_HEALTH_WITH_UPKEEP };
-
-static uint8_t form_of(const struct wire_status_reply *reply)
-{
-	if (!reply->is_health)
-		return FORM_STATUS;
-	if (reply->health.has_upkeep_fields)
-		return FORM_HEALTH_WITH_UPKEEP;
-	return reply->health.has_space_fields ? FORM_HEALTH_WITH_SPACE : FORM_HEALTH;
-}
-
 void wire_put_status_reply(struct qr_writer *writer, const struct wire_status_reply *reply)
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_STATUS_REPLY, 0);
@@ -258,21 +247,20 @@ void wire_put_status_reply(struct qr_writer *writer, const struct wire_status_re
 	qr_write_u8(writer, reply->core);
 	qr_write_u8(writer, reply->cores);
 	qr_write_u8(writer, reply->direct_io);
-	qr_write_u8(writer, form_of(reply));
+	qr_write_u8(writer, reply->form);
 	qr_write_zeros(writer, 3);
-	if (!reply->is_health)
+	if (reply->form == WIRE_FORM_COUNTERS)
 		put_counters(writer, reply);
 	qr_write_u32(writer, reply->total);
 	qr_write_u32(writer, reply->first);
-	if (reply->is_health) {
-		wire_put_health(writer, &reply->health);
-	} else {
+	if (reply->form == WIRE_FORM_COUNTERS) {
 		put_groups(writer, reply);
-	}
-	if (reply->has_rows) {
+	} else if (reply->form == WIRE_FORM_ROWS) {
+		wire_put_health(writer, &reply->health);
 		qr_write_u32(writer, reply->role_changes);
-		qr_write_bytes(writer, reply->rows.data, reply->rows.size_bytes);
 	}
+	if (reply->rows.size_bytes != 0)
+		qr_write_bytes(writer, reply->rows.data, reply->rows.size_bytes);
 	wire_message_end(writer, header, 0);
 }
 
@@ -281,7 +269,6 @@ enum qr_error wire_get_status_reply(const struct wire_message *message,
 {
 	struct qr_reader reader = wire_message_reader(message);
 	struct wire_status_reply reply = {0};
-	uint8_t form;
 
 	QR_ASSERT(message->type == WIRE_STATUS_REPLY);
 
@@ -290,26 +277,20 @@ enum qr_error wire_get_status_reply(const struct wire_message *message,
 	reply.core = qr_read_u8(&reader);
 	reply.cores = qr_read_u8(&reader);
 	reply.direct_io = wire_read_bool(&reader);
-	form = wire_read_at_most(&reader, FORM_HEALTH_WITH_UPKEEP);
-	reply.is_health = form != FORM_STATUS;
-	reply.health.has_space_fields = form >= FORM_HEALTH_WITH_SPACE;
-	reply.health.has_upkeep_fields = form == FORM_HEALTH_WITH_UPKEEP;
+	reply.form = wire_read_at_most(&reader, WIRE_FORM_ROWS);
 	wire_read_zeros(&reader, 3);
-	if (!reply.is_health)
+	if (reply.form == WIRE_FORM_COUNTERS)
 		get_counters(&reader, &reply);
 	reply.total = qr_read_u32(&reader);
 	reply.first = qr_read_u32(&reader);
-	if (reply.is_health) {
-		wire_get_health(&reader, &reply.health);
-	} else {
+	if (reply.form == WIRE_FORM_COUNTERS) {
 		get_groups(&reader, &reply);
-	}
-	reply.has_rows = form == FORM_HEALTH_WITH_UPKEEP && qr_reader_left(&reader) != 0 &&
-			 wire_wants_rows(reply.first, WIRE_REPLICA_ROWS);
-	if (reply.has_rows) {
+	} else if (reply.form == WIRE_FORM_ROWS) {
+		wire_get_health(&reader, &reply.health);
 		reply.role_changes = qr_read_u32(&reader);
-		reply.rows = wire_read_rest(&reader);
 	}
+	if (reply.form != WIRE_FORM_COUNTERS)
+		reply.rows = wire_read_rest(&reader);
 	if (!wire_message_is_whole(&reader))
 		return QR_MALFORMED;
 

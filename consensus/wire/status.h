@@ -37,7 +37,7 @@ const char *wire_drop_name(enum wire_drop drop);
 
 #define WIRE_STATUS_GROUPS 8 /* groups in one reply; page with `first` */
 #define WIRE_STATUS_PEERS 8
-/* Added to `first`, it asks for the groups' rules. Releases before 0.3.0 then report no group. */
+/* Added to `first`, it asks for the groups' rules. */
 #define WIRE_STATUS_RULES 0x20000000u
 
 struct wire_status {
@@ -75,6 +75,12 @@ struct wire_status_group {
 	struct wire_status_peer peers[WIRE_STATUS_PEERS];
 };
 
+/** Unsupported releases also send the forms in between. `rows` then has the undecoded rest. */
+enum wire_status_form {
+	WIRE_FORM_COUNTERS = 0, /* with `groups` */
+	WIRE_FORM_ROWS = 3,	/* `health`, `role_changes` and `rows` (rows.h) */
+};
+
 struct wire_status_reply {
 	uint64_t request;
 	qr_node node;
@@ -105,8 +111,7 @@ struct wire_status_reply {
 	qr_nodes foreign; /* its peers that belong to another history */
 	uint32_t total;	  /* groups on this core */
 	uint32_t first;
-	bool is_health;	       /* it answers HEALTH: no counters, no groups, but `health` */
-	bool has_rows;	       /* `first` asks for them (rows.h), and the reply has the next two */
+	uint8_t form;	       /* enum wire_status_form */
 	uint32_t role_changes; /* of all the core's replicas, since its start */
 	struct qr_span rows;   /* borrowed */
 	uint32_t group_count;

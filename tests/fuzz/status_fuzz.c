@@ -35,7 +35,7 @@ static void mend(const struct ctl_ask *ask, uint8_t *body, size_t body_bytes)
 	if (ask->type != WIRE_STATUS || body_bytes <= NODE_AT)
 		return;
 	body[NODE_AT] = ask->node;
-	if (ask->first >= WIRE_HEALTH_FIRST && body_bytes >= HEALTH_FIRST_AT + sizeof(uint32_t)) {
+	if (ask->first >= WIRE_REPLICA_ROWS && body_bytes >= HEALTH_FIRST_AT + sizeof(uint32_t)) {
 		struct qr_writer first = qr_writer_over(body + HEALTH_FIRST_AT, sizeof(uint32_t));
 
 		body[FORM_AT] = body[FORM_AT] == 3 ? 3 : 1; /* only form 3 has rows */

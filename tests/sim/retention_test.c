@@ -1,6 +1,7 @@
 /*
  * Logs that give up what is old, and nodes that were away meanwhile.
  */
+#include "consensus/wire/rows.h"
 #include "dataplane/node/cluster/support.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/status/status.h"
@@ -774,10 +775,21 @@ static void a_full_log_goes_on_when_what_it_holds_is_old_enough(void **state)
 static bool is_reported(struct story *story, qr_node leader, qr_node follower)
 {
 	static struct wire_status_reply reply;
-	const struct wire_status request = {.first = WIRE_HEALTH_FIRST + WIRE_HEALTH_SPACE};
-	const struct wire_health_group *group = &reply.health.groups[0];
+	uint8_t bytes[WIRE_DATAGRAM_MIN];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+	struct wire_replica_row row;
+	const struct wire_health_group *group = &row.health;
+	struct wire_message message;
+	struct qr_reader reader;
+	struct wire_rows rows;
 
-	dp_status_fill(story->world.nodes[leader].core, &request, WIRE_DATAGRAM_MIN, &reply);
+	dp_status_put(story->world.nodes[leader].core, &writer,
+		      &(struct wire_status){.first = WIRE_REPLICA_ROWS});
+	reader = qr_reader_over(bytes, qr_writer_size(&writer));
+	assert_int_equal(wire_next(&reader, &message), QR_OK);
+	assert_int_equal(wire_get_status_reply(&message, &reply), QR_OK);
+	rows = wire_rows_over(reply.rows);
+	assert_true(wire_next_replica_row(&rows, &row));
 	for (uint32_t p = 0; p < group->peer_count; p++) {
 		if (group->peers[p].node == follower)
 			return group->peers[p].lags_retention;

@@ -260,17 +260,17 @@ void ctl_paths_diagnose(const struct ctl_paths *test, const struct ctl_cluster *
 		const struct ctl_member *member = &cluster->members[i];
 		const struct subject node = {findings, member->endpoint.node, 0};
 
-		if (ctl_cluster_present(member) != member->endpoint.cores ||
-		    (!member->has_health && !member->is_old)) {
+		if (member->is_unsupported) {
+			add(&node, "fail", "too-old",
+			    "a release before 0.5.0 cannot be tested\v"
+			    "upgrade quorated there");
+		} else if (ctl_cluster_present(member) != member->endpoint.cores ||
+			   !member->has_health) {
 			add(&node, ctl_cluster_uses(cluster, node.node) ? "fail" : "warn",
 			    "untested",
 			    "the node does not answer at %s\v"
 			    "see 'quorate status'",
 			    ctl_units_address(member->endpoint.ip, member->endpoint.port).text);
-		} else if (ctl_cluster_network(member) == WIRE_NETWORK_STATES) {
-			add(&node, "fail", "too-old",
-			    "release 0.3.0 and older cannot be tested\v"
-			    "upgrade quorated there");
 		}
 	}
 	for (size_t i = 0; i < test->count; i++) {

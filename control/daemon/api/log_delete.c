@@ -120,8 +120,7 @@ static bool is_archived(const struct ctl_cluster *cluster, const struct deletion
 
 		if (partition->state != CTL_CLOSE_READY && partition->state != CTL_CLOSE_DONE)
 			continue;
-		if (leader == NULL || !leader->has_health ||
-		    leader->health.archive_wanted == WIRE_ARCHIVE_ALL)
+		if (leader == NULL || leader->health.archive_wanted == WIRE_ARCHIVE_ALL)
 			return false;
 		if (partition->state == CTL_CLOSE_READY && leader->node != partition->node)
 			return false; /* The new leader was not asked. */
@@ -168,9 +167,8 @@ static bool await_archive(const struct ctl_daemon *daemon, const struct deletion
 	if (uploads.timeline == 0)
 		return true;
 	picture = ctl_watch_take(daemon->watch);
-	is_asked =
-		ctl_close_request_archive(picture->cluster, deletion->partitions, deletion->count,
-					  uploads.timeline, uploads.problem[0] != '\0');
+	is_asked = ctl_close_request_archive(picture->cluster, deletion->partitions,
+					     deletion->count, uploads.timeline);
 	ctl_watch_release(daemon->watch, picture);
 	while (is_asked && (picture = ctl_watch_next(daemon->watch, PATIENCE)) != NULL) {
 		bool has_end = is_archived(picture->cluster, deletion);

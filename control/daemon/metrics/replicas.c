@@ -129,7 +129,7 @@ static void fill_replica(struct ctl_row *row, const struct ctl_replica *replica)
 	row->values[END] = (double)group->end;
 	row->values[LOG_BYTES] = (double)group->log_bytes;
 	row->values[SESSIONS] = group->sessions;
-	row->values[STAGE] = replica->has_health ? (double)replica->health.stage : NAN;
+	row->values[STAGE] = (double)replica->health.stage;
 	row->values[COMPACTION_FAILS] = replica->health.compaction_error != QR_OK ? 1 : NAN;
 }
 

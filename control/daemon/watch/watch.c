@@ -12,7 +12,6 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/thread.h"
-#include "control/shared/cluster/rules.h"
 #include "control/shared/cluster/verdict.h"
 
 #include "consensus/base/assert.h"
@@ -30,10 +29,7 @@
 #define DOUBTFUL_MAX 8u	       /* pictures that such a node may miss before it counts as gone */
 
 struct ctl_watch {
-	qr_nodes old; /* nodes stay old while they do not answer; only take_picture uses this */
-	qr_nodes upgraded; /* the nodes that any node has reported as upgraded; likewise */
-	qr_nodes outdated; /* the nodes whose last answer came from 0.3.0 or older; likewise */
-	uint32_t missed[QR_NODE_MAX + 1]; /* pictures in a row, by node; likewise */
+	uint32_t missed[QR_NODE_MAX + 1]; /* pictures in a row, by node; of the watch's thread */
 	enum ctl_verdict verdict;	  /* on the reported node, as last printed; likewise */
 	_Atomic qr_node reported;
 	struct ctl_cluster *configured; /* what the configuration says: each picture begins so */
@@ -76,19 +72,10 @@ static void destroy_picture(struct ctl_picture *picture)
 
 static void note_answers(struct ctl_watch *watch, struct ctl_picture *picture)
 {
-	qr_nodes nodes = 0;
-
 	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
 		const struct ctl_member *member = &picture->cluster->members[i];
 		uint32_t *missed = &watch->missed[member->endpoint.node];
 
-		nodes |= qr_nodes_of(member->endpoint.node);
-		if (member->has_health && member->health.has_upkeep_fields) {
-			watch->outdated &= ~qr_nodes_of(member->endpoint.node);
-			watch->upgraded |= member->health.upgraded;
-		} else if (member->has_health) {
-			watch->outdated |= qr_nodes_of(member->endpoint.node);
-		}
 		if (ctl_cluster_present(member) != 0) {
 			*missed = 0;
 		} else if (!member->cores[0].refused && *missed < DOUBTFUL_MAX) {
@@ -96,7 +83,6 @@ static void note_answers(struct ctl_watch *watch, struct ctl_picture *picture)
 			picture->is_doubtful = true;
 		}
 	}
-	picture->outdated = nodes & (watch->outdated | ~watch->upgraded);
 }
 
 /* The earliest time counts, because a node that has just started may know of no leap. */
@@ -114,12 +100,8 @@ static void take_time(const struct ctl_cluster *cluster)
 		ctl_clock_set_cluster_time(settled_ns);
 }
 
-/*
- * NULL: there is no socket to ask with, which has been told.
- * @param before  what need not be asked anew; NULL: nothing.
- */
-static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number,
-					const struct ctl_picture *before)
+/* NULL: there is no socket to ask with, which has been told. */
+static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number)
 {
 	struct ctl_picture *picture = ctl_heap_take(1, sizeof(*picture));
 
@@ -127,18 +109,12 @@ static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number
 		.number = number,
 		.taken_ns = ctl_clock_now(), /* nothing in it is older */
 		.cluster = copy_of(watch->configured),
-		.members.before = before != NULL ? &before->members : NULL,
 		.references = 1,
 	};
 	(void)pthread_mutex_lock(&watch->more_lock);
 	if (watch->more != NULL)
 		watch->more(watch->more_context, picture->cluster);
 	(void)pthread_mutex_unlock(&watch->more_lock);
-	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
-		struct ctl_member *member = &picture->cluster->members[i];
-
-		member->is_old = qr_nodes_has(watch->old, member->endpoint.node);
-	}
 	if (watch->newest != NULL)
 		ctl_cluster_continue(picture->cluster, watch->newest->cluster);
 	if (ctl_member_view_look(picture->cluster, NULL, CTL_CHANGE_ALL, PATIENCE,
@@ -148,7 +124,6 @@ static struct ctl_picture *take_picture(struct ctl_watch *watch, uint64_t number
 	}
 	if (watch->newest == NULL)
 		ctl_cluster_doubt_followers(picture->cluster);
-	watch->old = ctl_rules_old_nodes(picture->cluster);
 	note_answers(watch, picture);
 	take_time(picture->cluster);
 	picture->taken_ms = ctl_clock_wall_ms();
@@ -290,8 +265,7 @@ struct ctl_cluster *ctl_watch_survey(struct ctl_watch *watch, qr_ns timeout)
 }
 
 /* Until it is time for another one, or somebody wants it. False: the watch stops. */
-static bool wait_for_turn(struct ctl_watch *watch, qr_ns last, uint64_t *ret_number,
-			  bool *ret_wanted)
+static bool wait_for_turn(struct ctl_watch *watch, qr_ns last, uint64_t *ret_number)
 {
 	bool stop;
 
@@ -302,7 +276,6 @@ static bool wait_for_turn(struct ctl_watch *watch, qr_ns last, uint64_t *ret_num
 		;
 	stop = watch->thread.is_stopping;
 	*ret_number = ++watch->begun;
-	*ret_wanted = watch->wanted >= watch->begun;
 	(void)pthread_mutex_unlock(&watch->thread.lock);
 	return !stop;
 }
@@ -349,13 +322,12 @@ static void *run(void *context)
 	struct ctl_watch *watch = context;
 	qr_ns last = ctl_clock_now();
 	uint64_t number;
-	bool wanted;
 
-	while (wait_for_turn(watch, last, &number, &wanted)) {
+	while (wait_for_turn(watch, last, &number)) {
 		struct ctl_picture *picture;
 
 		last = ctl_clock_now();
-		picture = take_picture(watch, number, wanted ? NULL : watch->newest);
+		picture = take_picture(watch, number);
 		if (picture != NULL) {
 			report(watch, picture);
 			show(watch, picture);
@@ -400,7 +372,7 @@ enum qr_error ctl_watch_start(const struct ctl_target *target, struct ctl_watch 
 	watch->configured = ctl_cluster_create();
 	watch->begun = 1;
 	ctl_cluster_configure(watch->configured, target);
-	watch->newest = take_picture(watch, watch->begun, NULL);
+	watch->newest = take_picture(watch, watch->begun);
 	if (watch->newest == NULL) {
 		ctl_watch_stop(watch);
 		return QR_IO;

@@ -19,7 +19,6 @@ struct ctl_picture {
 	struct ctl_findings warnings;
 	struct ctl_member_views members; /* of all groups */
 	bool is_doubtful; /* a node has only just fallen silent, and may be slow rather than gone */
-	qr_nodes outdated;   /* the nodes that are not known to run a release after 0.3.0 */
 	uint32_t references; /* the watch's */
 };
 
@@ -66,7 +65,7 @@ const struct ctl_picture *ctl_watch_next(struct ctl_watch *watch, qr_ns timeout)
  */
 const struct ctl_picture *ctl_watch_settled(struct ctl_watch *watch, qr_ns timeout);
 /**
- * A look of the caller's own, in which every follower has just had to keep up (ctl_verdict_settle).
+ * Poll all nodes now, and wait for followers to catch up (ctl_verdict_settle).
  * To ctl_cluster_destroy; NULL if it has failed. Takes up to several seconds. Any thread.
  */
 struct ctl_cluster *ctl_watch_survey(struct ctl_watch *watch, qr_ns timeout);

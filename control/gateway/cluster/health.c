@@ -63,7 +63,7 @@ static void take_leader(struct kafka_partition_health *partition, qr_node node,
 			partition->in_sync &= ~qr_nodes_of(peer->node);
 	}
 	partition->commit = report->commit;
-	partition->offloaded_end = report_health != NULL && report_health->offloaded != 0
+	partition->offloaded_end = report_health->offloaded != 0
 					   ? report_health->kept_offset + report_health->offloaded
 					   : 0;
 	partition->leader = node;

@@ -39,9 +39,7 @@ struct kafka_health {
 /** Add and remove partitions, so that the table matches the cluster's description. */
 void kafka_health_list(struct kafka_health *health, const struct dp_cluster_view *view,
 		       qr_ns now_ns);
-/**
- * Take a replica's report. Returns true if the leader or the in-sync replicas have changed.
- * `report_health` is NULL if the node's release sends none. */
+/** Take a replica's report. Returns true if the leader or the in-sync replicas have changed. */
 bool kafka_health_take(struct kafka_health *health, qr_node node,
 		       const struct wire_status_group *report,
 		       const struct wire_health_group *report_health, qr_ns now_ns);

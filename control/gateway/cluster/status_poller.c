@@ -21,10 +21,9 @@ static void on_answer(void *context, const struct dp_answer *answer);
 
 static void ask(struct kafka_node_poll *poll)
 {
-	uint32_t flags = poll->is_plain ? 0 : WIRE_REPLICA_ROWS;
 	const struct dp_question question = {.node = poll->node,
 					     .core = poll->core,
-					     .first = poll->first + flags,
+					     .first = WIRE_REPLICA_ROWS + poll->first,
 					     .timeout_ns = TIMEOUT_NS,
 					     .on_answer = on_answer,
 					     .context = poll};
@@ -41,7 +40,6 @@ static bool next_core(struct kafka_node_poll *poll)
 	if (++poll->core < poll->core_count)
 		return true;
 	poll->core = 0;
-	poll->is_plain = false;
 	poll->hurry_ns = dp_time_now() + poll->poller->health.count * PAUSE_PER_GROUP_NS;
 	if (poll->miss_count < poll->core_count) /* a core has answered in this pass */
 		poll->poller->health.reported_ns[poll->node] = poll->began_ns;
@@ -53,15 +51,6 @@ static void miss(struct kafka_node_poll *poll)
 	if (++poll->miss_count >= MISSES_MAX)
 		poll->poller->heard &= ~qr_nodes_of(poll->node);
 	(void)next_core(poll); /* a stuck core must not hide the later ones */
-}
-
-static void take_group(struct kafka_node_poll *poll, const struct wire_status_group *group,
-		       const struct wire_health_group *health, qr_ns now_ns)
-{
-	if (kafka_health_take(&poll->poller->health, poll->node, group, health, now_ns))
-		poll->poller->changed_ns = now_ns;
-	poll->first++;
-	poll->group_count++;
 }
 
 /** Returns true if the next page is due at once. */
@@ -78,17 +67,14 @@ static bool take_page(struct kafka_node_poll *poll, const struct wire_status_rep
 	poll->due_ns = now_ns + PAUSE_NS;
 	poller->heard |= qr_nodes_of(poll->node);
 	ctl_history_hear(page->origin);
-	if (page->first >= WIRE_REPLICA_ROWS && !page->has_rows) {
-		poll->is_plain = true;
-		return true;
-	}
 	if (poll->role_changes[poll->core] != page->role_changes)
 		poller->changed_ns = now_ns;
 	poll->role_changes[poll->core] = page->role_changes;
-	for (uint32_t g = 0; g < page->group_count; g++)
-		take_group(poll, &page->groups[g], NULL, now_ns);
-	while (wire_next_replica_row(&rows, &row))
-		take_group(poll, &row.status, &row.health, now_ns);
+	for (; wire_next_replica_row(&rows, &row); poll->first++, poll->group_count++) {
+		if (kafka_health_take(&poller->health, poll->node, &row.status, &row.health,
+				      now_ns))
+			poller->changed_ns = now_ns;
+	}
 	if ((poll->first == first || poll->first >= page->total) && !next_core(poll))
 		return false;
 	return poll->group_count < GROUPS_MIN ||
@@ -101,7 +87,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	struct kafka_node_poll *poll = context;
 
 	poll->is_asking = false;
-	if (answer->error != QR_OK) {
+	if (answer->error != QR_OK || answer->status.form != WIRE_FORM_ROWS) {
 		miss(poll);
 		return;
 	}

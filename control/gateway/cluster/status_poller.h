@@ -16,7 +16,6 @@ struct kafka_node_poll {
 	uint8_t core_count;
 	uint32_t first;
 	bool is_asking;
-	bool is_plain; /* the node sends no rows; each pass tries them again */
 	uint32_t role_changes[UINT8_MAX + 1]; /* by core, as last reported */
 	uint32_t group_count;		      /* since the last pause */
 	uint32_t miss_count;		      /* unanswered questions in a row */

@@ -1,6 +1,6 @@
 /*
  * The picture of a cluster: gathered in two rounds, who is there (DESCRIBE, only without a
- * configuration), and how they are (STATUS and then HEALTH, to each core at its own port).
+ * configuration), and how they are (STATUS, to each core at its own port).
  */
 #include "control/shared/cluster/cluster.h"
 #include "control/shared/base/clock.h"
@@ -63,14 +63,10 @@ void ctl_cluster_add(struct ctl_cluster *cluster, const struct wire_partition *p
 	cluster->partitions[at] = *partition;
 }
 
-static struct ctl_member *find_member(struct ctl_cluster *cluster, qr_node node)
-{
-	return (struct ctl_member *)ctl_cluster_member(cluster, node);
-}
-
 void ctl_cluster_add_node(struct ctl_cluster *cluster, const struct wire_endpoint *endpoint)
 {
-	struct ctl_member *member = find_member(cluster, endpoint->node);
+	struct ctl_member *member =
+		(struct ctl_member *)ctl_cluster_member(cluster, endpoint->node);
 
 	if (member == NULL && cluster->member_count == CTL_TARGET_NODES_MAX)
 		return;
@@ -264,7 +260,6 @@ static void take_page(struct ctl_ask *ask, const struct wire_description *descri
 	struct ctl_cluster *cluster = account->inquiry->cluster;
 	struct wire_rows rows = wire_rows_over(description->rows);
 	uint32_t before = account->partition_count;
-	bool wanted_rows = ask->first >= WIRE_ROWS;
 	struct wire_partition row;
 
 	if (ask->first != 0 && description->digest != account->digest) {
@@ -286,13 +281,12 @@ static void take_page(struct ctl_ask *ask, const struct wire_description *descri
 		add_to_account(account, &description->partitions[i]);
 	while (wire_next_partition_row(&rows, &row))
 		add_to_account(account, &row);
-	/* An older node sends no rows, and is asked for plain pages from then on. */
-	ask->first = account->partition_count;
-	if (before == 0 || (wanted_rows && account->partition_count != before))
-		ask->first += WIRE_ROWS;
+	/* A page of rows is empty only from an unsupported release, which STATUS then exposes. */
 	if (account->partition_count < description->total &&
-	    (wanted_rows || account->partition_count != before))
+	    (ask->first == 0 || account->partition_count != before)) {
+		ask->first = WIRE_ROWS + account->partition_count;
 		return;
+	}
 	ask->done = true;
 	if (!account->inquiry->is_told && !cluster->is_described)
 		cluster->is_outside = !is_own_address(ask, description);
@@ -438,59 +432,13 @@ enum ctl_exit ctl_cluster_discover(struct ctl_cluster *cluster, const struct ctl
 	return result;
 }
 
-/** A core is asked for a page of STATUS, and then for rows, or else for all STATUS and HEALTH. */
+/** A core is asked for its counters, and then for the rows of its replicas. */
 struct asking {
 	struct ctl_cluster *cluster;
-	uint32_t count;
-	uint32_t *places; /* of those that it has told of, in the cluster's list */
-	uint32_t next;	  /* of these: health comes in the same order, unless logs came or went */
+	struct ctl_member *member;
+	struct ctl_core *core;
 	qr_group next_group; /* the rows so far were of lower groups */
-	uint32_t resume;     /* the next plain page, if the node sends no rows */
 };
-
-static struct ctl_replica *find_told(struct asking *asking, qr_group group)
-{
-	for (uint32_t tried = 0; tried < asking->count; tried++) {
-		uint32_t place = asking->places[asking->next++ % asking->count];
-
-		if (asking->cluster->replicas[place].group.group == group)
-			return &asking->cluster->replicas[place];
-	}
-	return NULL;
-}
-
-/* A node that does not know the question answers it as a STATUS without groups. */
-static void take_health(struct ctl_ask *ask, struct ctl_member *member,
-			const struct wire_status_reply *status)
-{
-	const struct wire_health *health = &status->health;
-
-	member->is_old = !status->is_health || !health->has_space_fields;
-	if (!status->is_health) {
-		ask->done = true;
-		return;
-	}
-	if ((ask->first & WIRE_HEALTH_SPACE) != 0 && !health->has_space_fields) {
-		ask->first = WIRE_HEALTH_FIRST; /* a node of 0.2.0 */
-		return;
-	}
-	if ((ask->first & WIRE_HEALTH_UPKEEP) != 0 && !health->has_upkeep_fields) {
-		ask->first &= ~WIRE_HEALTH_UPKEEP; /* a node of 0.3.0 */
-		return;
-	}
-	member->has_health = true;
-	member->health = *health;
-	for (uint32_t i = 0; i < health->group_count; i++) {
-		struct ctl_replica *replica = find_told(ask->context, health->groups[i].group);
-
-		if (replica != NULL) {
-			replica->has_health = true;
-			replica->health = health->groups[i];
-		}
-	}
-	ask->first += health->group_count;
-	ask->done = (ask->first & ~WIRE_HEALTH_FLAGS) >= status->total || health->group_count == 0;
-}
 
 /* Room for all that the partitions let expect, at once: there may be megabytes to move. */
 static struct ctl_replica *add_replica(struct ctl_cluster *cluster)
@@ -505,96 +453,59 @@ static struct ctl_replica *add_replica(struct ctl_cluster *cluster)
 	return &cluster->replicas[cluster->replica_count++];
 }
 
-/* The rows repeat the groups of the first page. */
-static void take_rows(struct ctl_ask *ask, struct ctl_member *member,
-		      const struct wire_status_reply *status)
+static void take_rows(struct ctl_ask *ask, const struct wire_status_reply *status)
 {
-	struct wire_status_reply *last = &member->cores[ask->port - member->endpoint.port].status;
 	struct wire_rows rows = wire_rows_over(status->rows);
 	struct asking *asking = ask->context;
 	struct wire_replica_row row;
 
-	if (!status->has_rows) {
-		ask->first = asking->resume;
-		return;
-	}
-	member->is_old = false;
-	member->has_health = true;
-	member->health = status->health;
-	member->cores[ask->port - member->endpoint.port].network = status->health.network;
 	for (; wire_next_replica_row(&rows, &row); ask->first++) {
-		struct ctl_replica *replica = find_told(asking, row.status.group);
-
 		if (row.status.group < asking->next_group)
 			continue; /* a new group has shifted the pages */
 		asking->next_group = row.status.group + 1;
-		*(replica != NULL ? replica : add_replica(asking->cluster)) = (struct ctl_replica){
+		*add_replica(asking->cluster) = (struct ctl_replica){
 			.node = status->node,
 			.group = row.status,
-			.has_health = true,
-			.is_row = true,
 			.knows_members = row.knows_members,
 			.has_consumers = row.has_consumers,
 			.members_index = row.members_index,
 			.health = row.health,
 		};
 	}
-	last->first = ask->first - WIRE_REPLICA_ROWS;
-	last->group_count = 0;
-	last->total = status->total;
-	ask->done = last->first >= status->total || ask->first == status->first;
+	asking->core->network = status->health.network;
+	asking->core->row_count = ask->first - WIRE_REPLICA_ROWS;
+	asking->core->status.total = status->total;
+	ask->done = asking->core->row_count >= status->total || ask->first == status->first;
 }
 
 static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 {
 	const struct wire_status_reply *status = &answer->status;
 	struct asking *asking = ask->context;
-	struct ctl_cluster *cluster = asking->cluster;
-	struct ctl_member *member = find_member(cluster, ask->node);
-	uint32_t first = ask->first & ~WIRE_STATUS_RULES;
-	struct ctl_core *core;
+	struct ctl_member *member = asking->member;
 
-	if (member == NULL || status->node != ask->node || status->first != ask->first)
+	if (status->node != ask->node || status->first != ask->first)
 		return;
 	member->foreign |= status->foreign;
-	if (ask->first >= WIRE_REPLICA_ROWS) {
-		member->level = answer->level;
-		member->delays.is_slow |= answer->delays.is_slow;
-		member->delays.is_full |= answer->delays.is_full;
-		member->delays.disk = answer->delays.disk;
-		if (member->delays.election_ms < answer->delays.election_ms)
-			member->delays.election_ms = answer->delays.election_ms;
-		take_rows(ask, member, status);
-		return;
-	}
-	if (ask->first >= WIRE_HEALTH_FIRST) {
-		take_health(ask, member, status);
-		return;
-	}
-	if (status->is_health)
-		return;
-	if (ask->first == WIRE_STATUS_RULES && status->group_count == 0 && status->total != 0) {
-		ask->first = 0; /* an older node */
-		return;
-	}
-	core = &member->cores[ask->port - member->endpoint.port];
-	core->answered = true;
-	core->status = *status;
-	core->status.first = first;
-	asking->places = ctl_heap_resize(asking->places, asking->count + status->group_count,
-					 sizeof(*asking->places));
-	for (uint32_t i = 0; i < status->group_count; i++) {
-		asking->places[asking->count++] = cluster->replica_count;
-		*add_replica(cluster) =
-			(struct ctl_replica){.node = status->node, .group = status->groups[i]};
-	}
-	ask->first += status->group_count;
-	if (first + status->group_count >= status->total || status->group_count == 0)
-		ask->first = WIRE_HEALTH_FLAGS;
-	if (status->first == WIRE_STATUS_RULES) {
-		asking->resume = ask->first;
+	if (ask->first == 0) {
+		asking->core->answered = true;
+		asking->core->status = *status;
 		ask->first = WIRE_REPLICA_ROWS;
+		return;
 	}
+	member->is_unsupported = answer->level.newest == WIRE_LEVEL_UNKNOWN;
+	ask->done = status->form != WIRE_FORM_ROWS;
+	if (ask->done)
+		return;
+	member->has_health = true;
+	member->health = status->health;
+	member->level = answer->level;
+	member->delays.is_slow |= answer->delays.is_slow;
+	member->delays.is_full |= answer->delays.is_full;
+	member->delays.disk = answer->delays.disk;
+	if (member->delays.election_ms < answer->delays.election_ms)
+		member->delays.election_ms = answer->delays.election_ms;
+	take_rows(ask, status);
 }
 
 static int by_group_and_node(const void *left, const void *right)
@@ -611,18 +522,8 @@ static void forget(struct ctl_cluster *cluster)
 {
 	cluster->replica_count = 0;
 	cluster->in_order = false;
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		cluster->members[i].has_health = false;
-		cluster->members[i].foreign = 0;
-		cluster->members[i].level = (struct wire_level){0};
-		cluster->members[i].delays = (struct wire_delays){0};
-		for (uint32_t j = 0; j < CTL_CLUSTER_CORES_MAX; j++) {
-			cluster->members[i].cores[j].answered =
-				cluster->members[i].cores[j].refused = false;
-			cluster->members[i].cores[j].strange = QR_OK;
-			cluster->members[i].cores[j].network = WIRE_NETWORK_UP;
-		}
-	}
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		cluster->members[i] = (struct ctl_member){.endpoint = cluster->members[i].endpoint};
 }
 
 void ctl_cluster_continue(struct ctl_cluster *cluster, const struct ctl_cluster *earlier)
@@ -658,8 +559,7 @@ static void measure_lag(struct ctl_cluster *cluster, bool doubts_all)
 		leader = ctl_cluster_leader(cluster, group);
 		if (leader == NULL)
 			continue;
-		ctl_sync_take(sync, &leader->group, leader->has_health ? &leader->health : NULL,
-			      now_ns);
+		ctl_sync_take(sync, &leader->group, &leader->health, now_ns);
 		cluster->replicas[leader - cluster->replicas].behind = sync->behind;
 	}
 	free(cluster->syncs);
@@ -675,37 +575,32 @@ void ctl_cluster_doubt_followers(struct ctl_cluster *cluster)
 enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 {
 	struct ctl_ask asks[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
-	struct asking askings[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX] = {0};
+	struct asking askings[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
 	size_t ask_count = 0;
 	enum qr_error error;
 
 	forget(cluster);
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		const struct wire_endpoint *endpoint = &cluster->members[i].endpoint;
+		struct ctl_member *member = &cluster->members[i];
+		const struct wire_endpoint *endpoint = &member->endpoint;
 
 		for (uint8_t core = 0; core < endpoint->cores; core++) {
-			askings[ask_count].cluster = cluster;
+			askings[ask_count] =
+				(struct asking){cluster, member, &member->cores[core], 0};
 			asks[ask_count] = (struct ctl_ask){
 				.ip = endpoint->ip,
 				.port = (uint16_t)(endpoint->port + core),
 				.node = endpoint->node,
 				.type = WIRE_STATUS,
-				.first = WIRE_STATUS_RULES,
 				.context = &askings[ask_count],
 			};
 			ask_count++;
 		}
 	}
 	error = ctl_query(cluster->name, asks, ask_count, timeout, take_status);
-	ask_count = 0;
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		struct ctl_member *member = &cluster->members[i];
-
-		for (uint8_t core = 0; core < member->endpoint.cores; core++) {
-			member->cores[core].refused = asks[ask_count].refused;
-			member->cores[core].strange = asks[ask_count].strange;
-			free(askings[ask_count++].places);
-		}
+	for (size_t i = 0; i < ask_count; i++) {
+		askings[i].core->refused = asks[i].refused;
+		askings[i].core->strange = asks[i].strange;
 	}
 	if (cluster->replica_count != 0) {
 		qsort(cluster->replicas, cluster->replica_count, sizeof(*cluster->replicas),
@@ -744,7 +639,7 @@ enum wire_network ctl_cluster_network(const struct ctl_member *member)
 		if (member->cores[core].network > state)
 			state = member->cores[core].network;
 	}
-	return member->has_health && member->health.has_upkeep_fields ? state : WIRE_NETWORK_STATES;
+	return member->has_health ? state : WIRE_NETWORK_STATES;
 }
 
 bool ctl_cluster_is_cut_off(const struct ctl_member *member)
@@ -948,7 +843,7 @@ const struct qr_configuration *ctl_cluster_members(const struct ctl_cluster *clu
 
 const struct wire_health_peer *ctl_cluster_follower(const struct ctl_replica *leader, qr_node node)
 {
-	for (uint32_t i = 0; leader->has_health && i < leader->health.peer_count; i++) {
+	for (uint32_t i = 0; i < leader->health.peer_count; i++) {
 		if (leader->health.peers[i].node == node)
 			return &leader->health.peers[i];
 	}

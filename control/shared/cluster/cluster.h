@@ -20,15 +20,16 @@ struct ctl_core {
 	bool refused;			 /* nothing listens there */
 	enum qr_error strange;		 /* as in ctl_ask */
 	uint8_t network;		 /* enum wire_network */
-	struct wire_status_reply status; /* its groups are in the replicas */
+	struct wire_status_reply status; /* its counters, and how many groups it has */
+	uint32_t row_count;		 /* of those groups, how many it has reported */
 };
 
 struct ctl_member {
 	struct wire_endpoint endpoint;
-	bool has_health;	   /* else it did not say, or is of an earlier version */
-	bool is_old;		   /* it ran a release before 0.3.0 when it last answered */
+	bool has_health;	   /* it has sent a page of rows */
+	bool is_unsupported;	   /* it answers, but runs a release before 0.5.0 */
 	qr_nodes foreign;	   /* its peers that belong to another history */
-	struct wire_level level;   /* zeros if it has not answered, or runs a release up to 0.4.0 */
+	struct wire_level level;   /* zeros if it has not answered */
 	struct wire_delays delays; /* likewise; the worst of its cores */
 	struct wire_health health; /* of the node; that of its groups is in the replicas */
 	struct ctl_core cores[CTL_CLUSTER_CORES_MAX];
@@ -38,8 +39,6 @@ struct ctl_member {
 struct ctl_replica {
 	qr_node node;
 	struct wire_status_group group;
-	bool has_health;
-	bool is_row; /* it came in a row, which has the next three as well */
 	bool knows_members;
 	bool has_consumers;
 	qr_index members_index;
@@ -101,7 +100,7 @@ void ctl_cluster_doubt_followers(struct ctl_cluster *cluster);
 const struct ctl_member *ctl_cluster_member(const struct ctl_cluster *cluster, qr_node node);
 /** Cores of a member that answered. */
 uint32_t ctl_cluster_present(const struct ctl_member *member);
-/** The highest state of a member's cores; WIRE_NETWORK_STATES if it is silent or too old. */
+/** The highest state of a member's cores; WIRE_NETWORK_STATES if it has not reported one. */
 enum wire_network ctl_cluster_network(const struct ctl_member *member);
 /** True if the member answers, but says that one of its cores reaches no peer. */
 bool ctl_cluster_is_cut_off(const struct ctl_member *member);

@@ -118,7 +118,6 @@ static void tell_failure(const struct ctl_cluster *cluster, struct failure *fail
 	free(name);
 }
 
-/** Releases up to 0.4.0 report a short pause as a silence too. */
 static bool is_sure_of_links(const struct ctl_cluster *cluster, const struct ctl_replica *leader,
 			     const struct ctl_replica *replica)
 {
@@ -126,7 +125,6 @@ static bool is_sure_of_links(const struct ctl_cluster *cluster, const struct ctl
 	       qr_configuration_is_voter(&replica->group.configuration, replica->node) &&
 	       ctl_verdict_replica(cluster, replica->group.group, leader, replica->node) ==
 		       CTL_VERDICT_HEALTHY &&
-	       ctl_cluster_member(cluster, replica->node)->level.newest != 0 &&
 	       ctl_health_uptime(cluster, replica) >= MEETING_NS;
 }
 

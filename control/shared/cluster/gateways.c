@@ -84,9 +84,7 @@ static void advance(struct census *census, qr_node node)
 	(void)close(probe->fd);
 	probe->fd = -1;
 	census->open_count--;
-	/* Release 0.4.0 sends the rows without the level. */
-	for (qr_nodes left = census->nodes;
-	     left != 0 && size_bytes >= (ssize_t)sizeof(answer) - 1;) {
+	for (qr_nodes left = census->nodes; left != 0 && size_bytes == sizeof(answer);) {
 		qr_node other = qr_nodes_take(&left);
 		const uint8_t *row = &answer[HEADER_BYTES + (other - 1) * CTL_GATEWAY_ROW_BYTES];
 		struct wire_address at = {.port = (uint16_t)(row[16] | row[17] << 8)};

@@ -186,6 +186,17 @@ static void find_away(const struct ctl_cluster *cluster, struct ctl_findings *fi
 	}
 }
 
+static void find_unsupported(const struct ctl_member *member, struct ctl_findings *findings)
+{
+	if (member->is_unsupported) {
+		ctl_findings_add(findings,
+				 "node %u runs a release before 0.5.0, which cannot serve beside "
+				 "this one; upgrade it as " QUORATE_DOCDIR
+				 "/operations/upgrading.md says",
+				 member->endpoint.node);
+	}
+}
+
 static void find_cut_off(const struct ctl_member *member, struct ctl_findings *findings)
 {
 	unsigned cores = 0;
@@ -252,7 +263,7 @@ static const char *what_helps(bool can_elect, bool all_answer, bool keeps, bool 
 
 static bool is_founding(const struct ctl_replica *replica)
 {
-	return replica->has_health && replica->health.stage == WIRE_HEALTH_FOUNDING;
+	return replica->health.stage == WIRE_HEALTH_FOUNDING;
 }
 
 /* Whom replicas that have nothing ask whether the log is new. */
@@ -593,12 +604,6 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 					 "majority's data is lost: see " MAJORITY_PAGE,
 					 name, replica->node, cause);
 		}
-	} else if (!replica->has_health) {
-		ctl_findings_add(
-			findings,
-			"%s on node %u %s and does not vote until it is filled and has heard from "
-			"all other nodes: check that they run%s",
-			name, replica->node, cause, kept);
 	} else if (lost != 0 && ctl_cluster_leader(cluster, replica->group.group) != NULL) {
 		ctl_findings_add(
 			findings,
@@ -654,14 +659,11 @@ static qr_nodes electors_of(const struct ctl_cluster *cluster, const struct ctl_
 {
 	qr_nodes nodes = qr_nodes_of(leader->node);
 
-	for (uint32_t i = 0; leader->has_health && i < leader->health.peer_count; i++) {
+	for (uint32_t i = 0; i < leader->health.peer_count; i++) {
 		if (leader->health.peers[i].follows)
 			nodes |= qr_nodes_of(leader->health.peers[i].node);
 	}
 	CTL_FOR_REPLICAS (replica, cluster, leader->group.group) {
-		if (!leader->has_health && replica->group.leader == leader->node &&
-		    replica->group.term == leader->group.term)
-			nodes |= qr_nodes_of(replica->node);
 		if (replica->group.role == WIRE_ROLE_NON_VOTER)
 			nodes &= ~qr_nodes_of(replica->node);
 	}
@@ -708,7 +710,7 @@ static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings
 		struct ctl_nodes_text nodes = ctl_units_nodes(health->diverged);
 		char *name;
 
-		if (!replica->has_health || health->diverged == 0 || told == health->group)
+		if (health->diverged == 0 || told == health->group)
 			continue;
 		told = health->group;
 		name = ctl_health_group_name(cluster, health->group);
@@ -804,11 +806,11 @@ static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings 
 	while (foreign != 0) {
 		ctl_findings_add(
 			findings,
-			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out. If it "
-			"runs 0.4.0 or earlier, upgrade it. Otherwise it was restored differently, "
-			"or is older than a restore: start it with an empty directory if the "
-			"others "
-			"serve, and else recover all nodes with the same options",
+			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out. It "
+			"was "
+			"restored differently, or is older than a restore: start it with an empty "
+			"directory if the others serve, and else recover all nodes with the same "
+			"options",
 			qr_nodes_take(&foreign), witness);
 	}
 }
@@ -816,6 +818,8 @@ static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings 
 void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
 {
 	*ret_findings = (struct ctl_findings){0};
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		find_unsupported(&cluster->members[i], ret_findings);
 	find_foreign(cluster, ret_findings);
 	find_away(cluster, ret_findings);
 	for (uint32_t i = 0; i < cluster->member_count; i++) {

@@ -91,14 +91,3 @@ qr_nodes ctl_rules_dissenters(const struct ctl_cluster *cluster, qr_group group)
 	}
 	return nodes & qr_configuration_members(members);
 }
-
-qr_nodes ctl_rules_old_nodes(const struct ctl_cluster *cluster)
-{
-	qr_nodes nodes = 0;
-
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (cluster->members[i].is_old)
-			nodes |= qr_nodes_of(cluster->members[i].endpoint.node);
-	}
-	return nodes;
-}

@@ -22,7 +22,5 @@ char *ctl_rules_text(const json_t *rules);
 bool ctl_rules_match(const struct qr_configuration *configuration, const struct qr_rules *rules);
 /** The members whose settings name other rules than those that the group follows. */
 qr_nodes ctl_rules_dissenters(const struct ctl_cluster *cluster, qr_group group);
-/** The nodes whose release has only Raft with majorities. */
-qr_nodes ctl_rules_old_nodes(const struct ctl_cluster *cluster);
 
 #endif

@@ -207,8 +207,8 @@ _Static_assert(sizeof(stages) / sizeof(stages[0]) == WIRE_HEALTH_LOST + 2, "one 
 	  qr_error_name((enum qr_error)group->condition))                                          \
 	X(WORD, stage,                                                                             \
 	  "founding: it waits for other founders; lost: its data was lost, and it does not count " \
-	  "yet; null: not known",                                                                  \
-	  replica->has_health ? stages[health->stage] : NULL, .words = stages, .none = true)       \
+	  "yet",                                                                                   \
+	  stages[health->stage], .words = stages)                                                  \
 	X(NODES, waits_for, "The nodes that have to answer before the replica votes",              \
 	  health->waits_for)                                                                       \
 	X(NODES, diverged, "Members whose log is known to differ", health->diverged)               \
@@ -286,8 +286,7 @@ static bool is_plain(const struct ctl_cluster *cluster, const struct ctl_replica
 
 	return ctl_verdict_replica(cluster, replica->group.group, leader, replica->node) ==
 		       CTL_VERDICT_HEALTHY &&
-	       replica->has_health && replica->health.stage == WIRE_HEALTH_NORMAL &&
-	       replica->health.diverged == 0 &&
+	       replica->health.stage == WIRE_HEALTH_NORMAL && replica->health.diverged == 0 &&
 	       (replica == leader ||
 		(replica->group.role == CTL_ROLE_FOLLOWER && follower != NULL &&
 		 follower->follows && follower->lag_bytes == 0));

@@ -1,7 +1,6 @@
 /*
  * Lag is measured in time, because appends stall for that long when the quorum comes to need the
- * follower. No number of bytes would suit every link and disk. The reports of every release
- * suffice, so the answer also holds during an upgrade.
+ * follower. No number of bytes would suit every link and disk.
  *
  * The measurement goes in rounds. A round takes the commit index as its goal, and ends when all
  * followers have reached the goal, or after CTL_SYNC_NS. A follower that was silent when the round
@@ -14,7 +13,7 @@
 /** `follows` tolerates a longer silence than `connected`, which can mean 20 ms. */
 static bool is_heard(const struct wire_status_peer *peer, const struct wire_health_group *health)
 {
-	for (uint32_t p = 0; health != NULL && p < health->peer_count; p++) {
+	for (uint32_t p = 0; p < health->peer_count; p++) {
 		if (health->peers[p].node == peer->node && health->peers[p].follows)
 			return true;
 	}
@@ -39,7 +38,7 @@ void ctl_sync_take(struct ctl_sync *sync, const struct wire_status_group *leader
 		members &= ~node;
 	}
 	/* The status has no room for further members, so these must lack nothing at some look. */
-	for (uint32_t p = 0; health != NULL && p < health->peer_count; p++) {
+	for (uint32_t p = 0; p < health->peer_count; p++) {
 		if (health->peers[p].lag_bytes != 0)
 			lacking |= qr_nodes_of(health->peers[p].node) & members;
 	}

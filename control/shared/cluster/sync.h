@@ -15,7 +15,7 @@ struct ctl_sync {
 	qr_ns goal_ns;
 };
 
-/** @param health  the rest of the leader's report; NULL if its release sends none. */
+/** @param health  the rest of the leader's report. */
 void ctl_sync_take(struct ctl_sync *sync, const struct wire_status_group *leader,
 		   const struct wire_health_group *health, qr_ns now_ns);
 

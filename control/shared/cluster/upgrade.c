@@ -23,15 +23,8 @@ unsigned ctl_upgrade_level(const struct ctl_cluster *cluster)
 {
 	uint64_t level = WIRE_LEVEL_UNKNOWN;
 
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		const struct ctl_member *member = &cluster->members[i];
-
-		level = qr_later(level, member->level.confirmed);
-		/* Release 0.4.0 reports no level, and uses its formats without a confirmation. */
-		if (member->level.newest == 0 && member->has_health &&
-		    member->health.has_upkeep_fields)
-			level = qr_later(level, WIRE_LEVEL_0_4_0);
-	}
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		level = qr_later(level, cluster->members[i].level.confirmed);
 	return (unsigned)level;
 }
 

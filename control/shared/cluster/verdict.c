@@ -2,8 +2,6 @@
 #include "control/shared/cluster/verdict.h"
 #include "control/shared/base/clock.h"
 
-#include "consensus/base/reserve.h"
-
 #include <poll.h>
 
 #define FIRST_PAUSE_MS 5
@@ -20,18 +18,10 @@ static enum ctl_verdict worse(enum ctl_verdict one, enum ctl_verdict other)
 	return one > other ? one : other;
 }
 
-/** Releases up to 0.4.0 report only their free space. */
-static bool is_full(const struct ctl_member *member)
-{
-	return member->delays.is_full ||
-	       (member->has_health && member->health.disk_total_bytes != 0 &&
-		member->health.disk_free_bytes < QR_FULL_BYTES);
-}
-
 enum ctl_verdict ctl_verdict_disk(const struct ctl_member *member)
 {
 	if (member->delays.disk == WIRE_DISK_WORKS)
-		return is_full(member) ? CTL_VERDICT_DISK_FULL : CTL_VERDICT_HEALTHY;
+		return member->delays.is_full ? CTL_VERDICT_DISK_FULL : CTL_VERDICT_HEALTHY;
 	return member->delays.disk == WIRE_DISK_STALLS ? CTL_VERDICT_DISK_STALLS
 						       : CTL_VERDICT_DISK_FAILED;
 }
@@ -40,7 +30,7 @@ static enum ctl_verdict judge_store(const struct ctl_replica *replica)
 {
 	if (replica->group.role == WIRE_ROLE_NON_VOTER)
 		return CTL_VERDICT_REFILLING;
-	if (replica->has_health && qr_nodes_has(replica->health.diverged, replica->node))
+	if (qr_nodes_has(replica->health.diverged, replica->node))
 		return CTL_VERDICT_DAMAGED;
 	switch (replica->group.condition) {
 	case QR_OK:
@@ -78,8 +68,7 @@ bool ctl_verdict_lacks(const struct ctl_cluster *cluster, const struct ctl_membe
 {
 	const struct ctl_core *core = &member->cores[group % member->endpoint.cores];
 
-	return core->answered &&
-	       core->status.first + core->status.group_count >= core->status.total &&
+	return core->answered && core->row_count >= core->status.total &&
 	       ctl_cluster_replica(cluster, group, member->endpoint.node) == NULL;
 }
 
@@ -148,7 +137,7 @@ enum ctl_verdict ctl_verdict_node(const struct ctl_cluster *cluster,
 		return ctl_cluster_uses(cluster, node) ? CTL_VERDICT_AWAY : CTL_VERDICT_UNUSED;
 	if (present < member->endpoint.cores)
 		return CTL_VERDICT_PARTIAL;
-	if (ctl_cluster_is_cut_off(member))
+	if (ctl_cluster_is_cut_off(member) || member->is_unsupported)
 		verdict = worse(verdict, CTL_VERDICT_CUT_OFF);
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct wire_status_group *report = &cluster->replicas[i].group;

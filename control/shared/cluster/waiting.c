@@ -24,7 +24,7 @@ qr_nodes ctl_waiting_for(const struct ctl_cluster *cluster, const struct ctl_rep
 	qr_nodes self = qr_nodes_of(replica->node);
 	qr_nodes awaited = replica->health.waits_for;
 
-	if (!replica->has_health || partition == NULL || status->role == CTL_ROLE_LEADER ||
+	if (partition == NULL || status->role == CTL_ROLE_LEADER ||
 	    ctl_cluster_leader(cluster, status->group) != NULL)
 		return 0;
 	if (replica->health.stage == WIRE_HEALTH_LOST)
@@ -75,7 +75,7 @@ void ctl_waiting_find_blocked(const struct ctl_cluster *cluster, struct ctl_find
 		const struct ctl_replica *replica = &cluster->replicas[i];
 		char *name;
 
-		if (replica->group.role != CTL_ROLE_LEADER || !replica->has_health ||
+		if (replica->group.role != CTL_ROLE_LEADER ||
 		    replica->health.waits_for != qr_nodes_of(replica->node))
 			continue;
 		name = ctl_health_group_name(cluster, replica->group.group);

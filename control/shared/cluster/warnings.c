@@ -145,7 +145,6 @@ static void warn_of_rules(const struct ctl_cluster *cluster, struct ctl_findings
 	for (uint32_t i = 0; i < cluster->partition_count; i++) {
 		const struct wire_partition *partition = &cluster->partitions[i];
 		qr_nodes nodes = ctl_rules_dissenters(cluster, partition->group);
-		qr_nodes old = ctl_rules_old_nodes(cluster) & partition->replicas;
 
 		if (nodes == 0 || strcmp(told, partition->name) == 0)
 			continue;
@@ -153,14 +152,12 @@ static void warn_of_rules(const struct ctl_cluster *cluster, struct ctl_findings
 		ctl_findings_add(
 			findings,
 			"SETTING NOT IN FORCE: %s/%u does not use the engine or commit quorum "
-			"that is set on %s %s; %s%s",
+			"that is set on %s %s; if that lasts, start all its members, and check "
+			"that "
+			"their configuration files agree",
 			told, partition->partition,
 			qr_nodes_count(nodes) == 1 ? "node" : "the nodes",
-			ctl_units_nodes(nodes).text,
-			old != 0 ? "upgrade to release 0.3.0 or later on node "
-				 : "if that lasts, start all its members, and check that "
-				   "their configuration files agree",
-			old != 0 ? ctl_units_nodes(old).text : "");
+			ctl_units_nodes(nodes).text);
 	}
 }
 
@@ -170,8 +167,7 @@ static void warn_of_table(const struct ctl_cluster *cluster, enum wire_table tab
 {
 	static const char *const texts[WIRE_TABLES] = {
 		[WIRE_TABLE_CURSORS] =
-			"consumer groups; delete unused ones (quorate consumer-group delete), and "
-			"upgrade any node of release 0.3.0",
+			"consumer groups; delete unused ones (quorate consumer-group delete)",
 		[WIRE_TABLE_LEASES] = "members of consumer groups on its core; stop unused "
 				      "consumers, or move leaders to other nodes",
 		[WIRE_TABLE_PARTS] =

@@ -1,9 +1,6 @@
 /*
  * Asking the leaders of many partitions at once, in rounds, until each has answered for good.
  *
- * Older releases drop a CLOSE in silence, which looks like an outage. The check is therefore a
- * TELL, which they answer without a format.
- *
  * Owns nothing. A crash leaves some partitions closed, and the next attempt closes the rest.
  */
 #include "control/shared/membership/close.h"
@@ -30,12 +27,8 @@ static qr_node next_host(qr_nodes hosts, qr_node node)
 static void take_leaders_answer(struct ctl_closing *partition,
 				const struct wire_members_reply *reply)
 {
-	if (reply->format == 0) {
-		partition->state = CTL_CLOSE_OLD;
-	} else if (reply->status == QR_UNSUPPORTED) {
-		partition->node = reply->obstacle;
-		partition->state = reply->is_unreachable ? CTL_CLOSE_FAILED : CTL_CLOSE_OLD;
-	} else if (reply->status == QR_DENIED || reply->status == QR_CONFIG) {
+	if (reply->status == QR_DENIED || reply->status == QR_CONFIG ||
+	    reply->status == QR_UNSUPPORTED) {
 		partition->state = CTL_CLOSE_FAILED;
 	} else if (reply->status == QR_OK) {
 		partition->state = CTL_CLOSE_READY;
@@ -153,7 +146,7 @@ static void take_consent(struct ctl_ask *ask, const struct ctl_answer *answer)
 
 bool ctl_close_request_archive(const struct ctl_cluster *cluster,
 			       const struct ctl_closing *partitions, uint32_t count,
-			       uint64_t timeline, bool needs_answers)
+			       uint64_t timeline)
 {
 	struct ctl_ask *asks = ctl_heap_take(count, sizeof(*asks));
 	bool is_refused = false;
@@ -173,7 +166,7 @@ bool ctl_close_request_archive(const struct ctl_cluster *cluster,
 	if (ctl_query(cluster->name, asks, ask_count, 2 * (qr_ns)ROUND_NS, take_consent) != QR_OK)
 		is_refused = true;
 	for (uint32_t i = 0; i < ask_count; i++)
-		is_refused |= needs_answers && !asks[i].done;
+		is_refused |= !asks[i].done;
 	free(asks);
 	return !is_refused;
 }

@@ -15,16 +15,6 @@ static void take_answer(struct ctl_ask *ask, const struct ctl_answer *answer)
 	ask->done = true;
 }
 
-/** A node of 0.4.0 asks for all entries only once its log is closed, and takes an ordinary mark. */
-static bool is_old(const struct ctl_cluster *cluster, qr_node node)
-{
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (cluster->members[i].endpoint.node == node)
-			return cluster->members[i].level.newest == 0;
-	}
-	return true;
-}
-
 void ctl_marks_deliver(const struct ctl_cluster *cluster, uint64_t timeline, const json_t *marks)
 {
 	struct ctl_ask *asks = ctl_heap_take(json_array_size(marks) + 1, sizeof(*asks));
@@ -41,9 +31,8 @@ void ctl_marks_deliver(const struct ctl_cluster *cluster, uint64_t timeline, con
 		    !ctl_member_view_address(cluster, group, leader->node, &asks[count]))
 			continue;
 		asks[count++].members = (struct wire_members){
-			.op = json_is_true(json_array_get(row, 3)) && !is_old(cluster, leader->node)
-				      ? WIRE_MEMBERS_ARCHIVE
-				      : WIRE_MEMBERS_MARK,
+			.op = json_is_true(json_array_get(row, 3)) ? WIRE_MEMBERS_ARCHIVE
+								   : WIRE_MEMBERS_MARK,
 			.known = mark,
 			.timeline = timeline,
 			.chain = chain != NULL ? strtoull(chain, NULL, 16) : 0};

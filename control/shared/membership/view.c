@@ -1,12 +1,8 @@
-/*
- * Looking at the members of groups. A look is two rounds, STATUS of every core and then MEMBERS of
- * the older nodes that answered: a node that is away is waited for once.
- */
+/* Finds the members of groups in a picture of the cluster (view.h). Owns nothing. */
 #include "control/shared/membership/view.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/cluster/query.h"
 
-#include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 
 #include <stdlib.h>
@@ -42,58 +38,25 @@ bool ctl_member_view_address(const struct ctl_cluster *cluster, qr_group group, 
 
 /* ---- what they say ---- */
 
-static bool is_leader(const struct ctl_member_view *view, qr_node node)
+/* The leader is believed; without a leader, the replica with the latest configuration. */
+static void find_members(const struct ctl_cluster *cluster, struct ctl_member_view *view)
 {
-	return view->leader != NULL && view->leader->node == node;
-}
+	CTL_FOR_REPLICAS (replica, cluster, view->group) {
+		const struct qr_configuration *configuration = &replica->group.configuration;
 
-/* MEMBERS does not tell the rules, so they come from the STATUS of the same replica. */
-static void find_rules(const struct ctl_cluster *cluster, struct ctl_member_view *view)
-{
-	const struct ctl_replica *source = ctl_cluster_replica(cluster, view->group, view->source);
-	struct qr_configuration *members = &view->members.configuration;
-
-	if (source == NULL)
-		return;
-	members->rules = source->group.configuration.rules;
-	/* A change may have begun or ended between the two answers. */
-	if (!qr_configuration_is_joint(members)) {
-		members->rules.commit_quorum_outgoing = 0;
-	} else if (!qr_configuration_is_joint(&source->group.configuration)) {
-		members->rules.commit_quorum_outgoing = members->rules.commit_quorum;
+		if ((view->leader != NULL && view->leader != replica) || !replica->knows_members ||
+		    qr_configuration_members(configuration) == 0 ||
+		    qr_configuration_is_waiting(configuration) ||
+		    (view->source != 0 && replica->members_index <= view->members.index))
+			continue;
+		view->source = replica->node;
+		view->members = (struct wire_members_reply){
+			.leader = replica->group.leader,
+			.committed = replica->members_index <= replica->group.commit,
+			.index = replica->members_index,
+			.configuration = *configuration,
+		};
 	}
-}
-
-/* The leader is believed; without its word, who has the latest entry. */
-static void believe(struct ctl_member_view *view, qr_node node,
-		    const struct wire_members_reply *members)
-{
-	bool better = view->source == 0 || is_leader(view, node) ||
-		      (!is_leader(view, view->source) && members->index > view->members.index);
-
-	if (members->status != QR_OK || qr_configuration_members(&members->configuration) == 0 ||
-	    qr_configuration_is_waiting(&members->configuration) || !better)
-		return;
-	view->source = node;
-	view->members = *members;
-}
-
-static void take_members(struct ctl_ask *ask, const struct ctl_answer *answer)
-{
-	ask->done = true;
-	believe(ask->context, ask->node, &answer->members);
-}
-
-static void take_row(struct ctl_member_view *view, const struct ctl_replica *replica)
-{
-	const struct wire_members_reply members = {
-		.leader = replica->group.leader,
-		.committed = replica->members_index <= replica->group.commit,
-		.index = replica->members_index,
-		.configuration = replica->group.configuration,
-	};
-
-	believe(view, replica->node, &members);
 }
 
 static void find_leader(const struct ctl_cluster *cluster, struct ctl_member_view *view)
@@ -166,61 +129,11 @@ static void start_views(const struct ctl_cluster *cluster, const char *log, uint
 		if (!is_wanted(from, log, partition) ||
 		    ctl_member_views_find(views, from->group) != NULL)
 			continue;
-		views->views[views->count] = (struct ctl_member_view){
+		views->views[views->count++] = (struct ctl_member_view){
 			.group = from->group,
 			.hosts = from->replicas,
 		};
-		find_leader(cluster, &views->views[views->count++]);
 	}
-}
-
-/** Its leader leads since then, with the same members, which were settled. */
-static bool take_from(const struct ctl_member_views *before, struct ctl_member_view *view)
-{
-	const struct ctl_member_view *then =
-		before != NULL ? ctl_member_views_find(before, view->group) : NULL;
-
-	if (then == NULL || view->leader == NULL || !ctl_member_view_is_led(then) ||
-	    !ctl_member_view_is_settled(then) || then->leader->node != view->leader->node ||
-	    then->leader->group.term != view->leader->group.term ||
-	    !qr_configuration_equal(&then->members.configuration,
-				    &view->leader->group.configuration))
-		return false;
-	view->source = then->source;
-	view->members = then->members;
-	return true;
-}
-
-static enum ctl_exit ask_members(const struct ctl_cluster *cluster, qr_ns timeout,
-				 struct ctl_member_views *views)
-{
-	/* a leader is believed, so nobody else is asked; at most one a replica, since no two views
-	 * are of one group */
-	struct ctl_ask *asks = ctl_heap_take(cluster->replica_count + 1, sizeof(*asks));
-	size_t ask_count = 0;
-	enum qr_error error;
-
-	for (uint32_t i = 0; i < views->count; i++) {
-		struct ctl_member_view *view = &views->views[i];
-
-		if (take_from(views->before, view))
-			continue;
-		CTL_FOR_REPLICAS (replica, cluster, view->group) {
-			if (view->leader != NULL && view->leader != replica)
-				continue;
-			if (replica->knows_members)
-				take_row(view, replica);
-			if (replica->is_row ||
-			    !ctl_member_view_address(cluster, view->group, replica->node,
-						     &asks[ask_count]))
-				continue;
-			QR_ASSERT(ask_count < cluster->replica_count);
-			asks[ask_count++].context = view;
-		}
-	}
-	error = ctl_query(cluster->name, asks, ask_count, timeout, take_members);
-	free(asks);
-	return error == QR_OK ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 }
 
 enum ctl_exit ctl_member_view_look(struct ctl_cluster *cluster, const char *log, uint64_t partition,
@@ -231,10 +144,9 @@ enum ctl_exit ctl_member_view_look(struct ctl_cluster *cluster, const char *log,
 	if (result != CTL_EXIT_OK)
 		return result;
 	start_views(cluster, log, partition, views);
-	result = ask_members(cluster, timeout, views);
-	views->before = NULL;
 	for (uint32_t i = 0; i < views->count; i++) {
-		find_rules(cluster, &views->views[i]);
+		find_leader(cluster, &views->views[i]);
+		find_members(cluster, &views->views[i]);
 		find_up(cluster, &views->views[i]);
 	}
 	return result;

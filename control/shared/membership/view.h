@@ -1,6 +1,6 @@
 /*
- * Who belongs to the groups of a log, as their replicas say: STATUS and MEMBERS of all of them, put
- * together. The leader of the highest term is believed. That a majority follows it is not asked:
+ * Who belongs to the groups of a log, as their replicas report in STATUS.
+ * The leader of the highest term is believed. That a majority follows it is not asked:
  * how many are a majority is what is to be found out, and a leader that was cut off takes a change,
  * but never commits it.
  */
@@ -29,13 +29,10 @@ struct ctl_member_view {
 struct ctl_member_views {
 	uint32_t count;
 	struct ctl_member_view *views; /* one a group, ascending */
-	/* An earlier look: a leader that says the same as then is not asked for more. NULL: none.
-	 */
-	const struct ctl_member_views *before;
 };
 
 /**
- * Ask. `views` starts as zeros, but for `before`, and is filled anew by each call; to
+ * Ask. `views` starts as zeros, and is filled anew by each call; to
  * ctl_member_views_fini.
  * @param log        NULL: all.
  * @param partition  or CTL_CHANGE_ALL.

@@ -91,7 +91,6 @@ struct dp_metadata {
 	struct quorate_partition *partitions; /* NULL until the round fetches the other pages */
 	struct wire_policy *next_policies;
 	uint32_t count;
-	bool wants_rows;
 };
 
 /** Everything of one client: the machine in memory of its own, the socket, what is open. */

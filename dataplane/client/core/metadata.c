@@ -118,12 +118,12 @@ static enum qr_error publish(struct quorate_client *client)
 }
 
 /**
- * Whether the round's best description is older than the client's. An earlier release reports no
- * version. If the client's own source has gone back, the cluster was set up again.
+ * Whether the round's best description is older than the client's. If the client's own source has
+ * gone back, the cluster was set up again.
  */
 static bool has_only_older(const struct dp_metadata *metadata)
 {
-	return metadata->newest.digest != 0 && metadata->newest.version < metadata->version &&
+	return metadata->newest.version < metadata->version &&
 	       !qr_nodes_has(metadata->answered, metadata->source);
 }
 
@@ -140,7 +140,6 @@ static void reset_round(struct quorate_client *client)
 	free(metadata->next_policies);
 	metadata->next_policies = NULL;
 	metadata->count = 0;
-	metadata->wants_rows = false;
 	metadata->asked = 0;
 	metadata->answered = 0;
 	metadata->grace_until_ns = 0;
@@ -169,7 +168,7 @@ static struct quorate_client *client_of(struct dp_metadata *metadata)
 static bool ask(struct quorate_client *client, qr_node node, qr_ns timeout_ns,
 		dp_answer_fn on_answer)
 {
-	uint32_t flags = client->metadata.wants_rows ? WIRE_ROWS : 0;
+	uint32_t flags = client->metadata.partitions != NULL ? WIRE_ROWS : 0;
 	const struct dp_question question = {.node = node,
 					     .first = client->metadata.count + flags,
 					     .timeout_ns = timeout_ns,
@@ -219,11 +218,10 @@ static void take_page(struct quorate_client *client, const struct wire_descripti
 			metadata->next_policies[metadata->count] = row.policy;
 		metadata->partitions[metadata->count++] = partition_of(&row);
 	}
-	/* An older node sends no rows, and is asked for plain pages from then on. */
-	metadata->wants_rows = is_first || (metadata->wants_rows && metadata->count != before);
-	if ((page->first < WIRE_ROWS && page->partition_count == 0) ||
-	    metadata->count == page->total) {
+	if (metadata->count == page->total) {
 		end_round(client, publish(client));
+	} else if (!is_first && metadata->count == before) {
+		end_round(client, QR_VERSION); /* only an unsupported release sends no rows */
 	} else if (!ask(client, metadata->is_newest_direct ? metadata->newest_from : 0,
 			qr_earlier(client->timeout_ns, PAGE_NS), on_page)) {
 		reset_round(client);
@@ -256,8 +254,9 @@ static void fetch_newest(struct quorate_client *client)
 	dp_client_cancel(client->machine, metadata);
 	if (has_only_older(metadata)) {
 		end_round(client, QR_OK);
-	} else if (newest->digest != 0 && newest->digest == metadata->digest &&
-		   metadata->depth != DP_DEPTH_LEADERS) {
+	} else if (newest->digest == 0) {
+		end_round(client, QR_VERSION); /* only an unsupported release sends no VERSION */
+	} else if (newest->digest == metadata->digest && metadata->depth != DP_DEPTH_LEADERS) {
 		publish_nodes(client);
 		end_round(client, QR_OK);
 	} else if (newest->total > PARTITIONS_MAX) {
@@ -282,11 +281,8 @@ static void fetch_newest(struct quorate_client *client)
 /** Where the versions do not decide, the node with more partitions is probably ahead. */
 static bool is_ahead(const struct wire_description *page, const struct wire_description *other)
 {
-	bool have_versions = page->digest != 0 && other->digest != 0;
-
-	if (page->total != other->total && (!have_versions || page->version == other->version))
-		return page->total > other->total;
-	return page->version > other->version;
+	return page->version == other->version ? page->total > other->total
+					       : page->version > other->version;
 }
 
 static void note_answer(struct dp_metadata *metadata, const struct dp_answer *answer,

@@ -374,8 +374,7 @@ struct dp_pending *dp_pending_find(struct dp_client *client, enum wire_type type
 static void learn(struct dp_client *client, qr_node from,
 		  const struct wire_description *description)
 {
-	if (description->digest != 0 && description->version < client->nodes_version &&
-	    from != client->nodes_source)
+	if (description->version < client->nodes_version && from != client->nodes_source)
 		return;
 	client->nodes_version = description->version;
 	client->nodes_source = from;

@@ -338,20 +338,11 @@ uint64_t dp_core_usable_bytes(const struct dp_core *core)
 	return core->disk_free_bytes - qr_earlier(core->headroom_bytes, core->disk_free_bytes);
 }
 
-/** Report the node's health, and that of as many hosted groups as fit, from index `first` on. */
-static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
-			struct wire_status_reply *reply)
+static void fill_health(struct dp_core *core, struct wire_health *health)
 {
 	const struct dp_security *security = &core->guard.security;
-	struct wire_health *health = &reply->health;
-	size_t used_bytes =
-		WIRE_HEALTH_REPLY_BYTES + WIRE_HEALTH_SPACE_BYTES + WIRE_HEALTH_UPKEEP_BYTES;
-	uint32_t positions[WIRE_HEALTH_GROUPS];
-	uint32_t count =
-		dp_hosted_page(core, first & ~WIRE_HEALTH_FLAGS, positions, WIRE_HEALTH_GROUPS);
 	struct dp_clock_view clock;
 
-	reply->is_health = true;
 	dp_clock_view(core, &clock);
 	health->clock_offset_known = clock.known;
 	health->clock_offset_ns = clock.offset_ns;
@@ -364,25 +355,13 @@ static void fill_health(struct dp_core *core, uint32_t first, size_t room_bytes,
 	health->certificate_expiry_s = security->certificate_expiry_s;
 	health->disk_total_bytes = core->disk_total_bytes;
 	health->disk_free_bytes = core->disk_free_bytes;
-	health->has_space_fields = (first & WIRE_HEALTH_SPACE) != 0;
-	health->has_upkeep_fields = health->has_space_fields && (first & WIRE_HEALTH_UPKEEP) != 0;
 	health->settled_ns = clock.settled_ns;
 	health->network = (uint8_t)dp_core_network(core);
 	health->uses_archive = dp_core_timeline(core) != 0 ||
 			       (core->published != NULL && core->published->roster != NULL &&
 				core->published->roster->has_local_retention);
-	health->upgraded = dp_formats_supporting(core, STORE_FORMAT_PACKED);
+	health->upgraded = ~qr_nodes_of(0);
 	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, dp_core_usable_bytes(core));
-	for (uint32_t i = 0; i < count; i++) {
-		struct wire_health_group *group = &health->groups[i];
-
-		fill_group_health(core, positions[i], group);
-		used_bytes += WIRE_HEALTH_GROUP_BYTES + WIRE_HEALTH_GROUP_UPKEEP_BYTES +
-			      (size_t)group->peer_count * WIRE_HEALTH_PEER_BYTES;
-		if (used_bytes > room_bytes)
-			break;
-		health->group_count++;
-	}
 }
 
 void dp_core_set_disk(struct dp_core *core, uint64_t total_bytes, uint64_t free_bytes)
@@ -446,8 +425,9 @@ void dp_status_fill(struct dp_core *core, const struct wire_status *request, siz
 	ret_reply->direct_io = core->config.direct_io;
 	ret_reply->first = request->first;
 	ret_reply->total = core->hosted.count - core->hosted.closing;
-	if (request->first >= WIRE_HEALTH_FIRST) {
-		fill_health(core, request->first - WIRE_HEALTH_FIRST, room_bytes, ret_reply);
+	if (wire_wants_rows(request->first, WIRE_REPLICA_ROWS)) {
+		ret_reply->form = WIRE_FORM_ROWS;
+		fill_health(core, &ret_reply->health);
 		return;
 	}
 	fill_counters(core, ret_reply);
@@ -499,8 +479,7 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 	struct wire_status_reply reply;
 
 	dp_status_fill(core, request, qr_writer_left(writer) - WIRE_MESSAGE_HEADER_BYTES, &reply);
-	reply.has_rows = wire_wants_rows(request->first, WIRE_REPLICA_ROWS);
-	if (reply.has_rows) {
+	if (reply.form == WIRE_FORM_ROWS) {
 		qr_ns election_ns =
 			put_replica_rows(core, request->first - WIRE_REPLICA_ROWS, &rows);
 
@@ -510,7 +489,8 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 	reply.rows = wire_rows_written(&rows);
 	wire_put_status_reply(writer, &reply);
 	dp_history_put_status(core, writer);
-	if (reply.has_rows && core->published != NULL && core->published->level.newest != 0) {
+	if (reply.form == WIRE_FORM_ROWS && core->published != NULL &&
+	    core->published->level.newest != 0) {
 		if (core->config.disk_state != NULL)
 			delays.disk = __atomic_load_n(core->config.disk_state, __ATOMIC_RELAXED);
 		wire_put_delays(writer, &delays);

@@ -93,31 +93,6 @@ static struct ctl_member_changes begin(void)
 
 /* ---- */
 
-static void who_says_the_same_as_before_is_not_asked_again(void **state)
-{
-	struct ctl_member_views again = {.before = &views};
-	struct ctl_cluster *later = ctl_cluster_create();
-	unsigned asked;
-
-	(void)state;
-	look();
-	memcpy(later->name, cluster->name, sizeof(later->name));
-	for (uint32_t m = 0; m < cluster->member_count; m++)
-		ctl_cluster_add_node(later, &cluster->members[m].endpoint);
-	for (uint32_t p = 0; p < cluster->partition_count; p++)
-		ctl_cluster_add(later, &cluster->partitions[p]);
-	asked = atomic_load(&leader.members.asked);
-	assert_int_not_equal(asked, 0);
-	assert_int_equal(ctl_member_view_look(later, NULL, CTL_CHANGE_ALL, SECOND, &again),
-			 CTL_EXIT_OK);
-	assert_int_equal(atomic_load(&leader.members.asked), asked);
-	assert_int_equal(again.count, views.count);
-	assert_int_equal(again.views[0].source, views.views[0].source);
-	assert_true(again.views[0].members.index == views.views[0].members.index);
-	ctl_member_views_fini(&again);
-	ctl_cluster_destroy(later);
-}
-
 static void a_dry_run_tells_the_plan_and_does_nothing(void **state)
 {
 	char *problem;
@@ -287,15 +262,6 @@ static void a_log_that_is_deleted_ends_it(void **state)
 	ctl_member_change_fini(&change);
 }
 
-static void an_older_node_is_asked_again_without_the_rules(void **state)
-{
-	(void)state;
-	leader.is_old = true;
-	look();
-	assert_true(ctl_member_view_is_led(&views.views[0]));
-	assert_non_null(ctl_cluster_replica(cluster, FAKE_PARTITIONS, 1));
-}
-
 static void a_change_continues_after_the_leader_has_changed_the_rules(void **state)
 {
 	struct ctl_member_changes change;
@@ -357,7 +323,6 @@ static void a_leader_that_cannot_be_replaced_does_not_hand_over(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(who_says_the_same_as_before_is_not_asked_again),
 		TEST(a_dry_run_tells_the_plan_and_does_nothing),
 		TEST(a_dry_run_says_why_there_is_no_plan),
 		TEST(a_dry_run_opens_the_log_where_it_is_not),
@@ -367,7 +332,6 @@ int main(void)
 		TEST(somebody_else_goes_on_with_it),
 		TEST(what_does_not_move_ends_in_time),
 		TEST(a_log_that_is_deleted_ends_it),
-		TEST(an_older_node_is_asked_again_without_the_rules),
 		TEST(a_change_continues_after_the_leader_has_changed_the_rules),
 		TEST(a_dry_run_warns_if_the_log_would_survive_less),
 		TEST(a_leader_that_cannot_be_replaced_does_not_hand_over),

@@ -1,6 +1,8 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/cluster/cluster.h"
+#include "control/shared/cluster/health.h"
 #include "control/shared/cluster/query.h"
+#include "control/shared/cluster/verdict.h"
 
 #include "tests/unit/control/fake_node.h"
 #include "tests/unit/unit.h"
@@ -35,13 +37,10 @@ static void expect_whole(struct ctl_cluster *cluster, const struct ctl_target *t
 	assert_int_equal(ctl_cluster_ask(cluster, 5 * SECOND), CTL_EXIT_OK);
 	assert_int_equal(ctl_cluster_present(&cluster->members[0]), 1);
 	assert_int_equal(cluster->replica_count, FAKE_PARTITIONS);
-	/* This node is of a version that does not know HEALTH: the rest is whole, and nothing is
-	 * made up. */
-	assert_false(cluster->members[0].has_health);
-	for (qr_group group = 1; group <= FAKE_PARTITIONS; group++) {
+	assert_true(cluster->members[0].has_health);
+	assert_false(cluster->members[0].is_unsupported);
+	for (qr_group group = 1; group <= FAKE_PARTITIONS; group++)
 		assert_non_null(ctl_cluster_leader(cluster, group));
-		assert_false(ctl_cluster_leader(cluster, group)->has_health);
-	}
 }
 
 static void pages_are_put_together(void **state)
@@ -69,6 +68,31 @@ static void what_was_lost_is_asked_again(void **state)
 	expect_whole(cluster, &target);
 	fake_node_stop(&fake);
 	ctl_cluster_destroy(cluster);
+}
+
+static void a_node_without_a_level_is_unhealthy(void **state)
+{
+	(void)state;
+	for (uint8_t form = 1; form <= WIRE_FORM_ROWS; form++) {
+		struct ctl_cluster *cluster = ctl_cluster_create();
+		struct ctl_findings problems;
+		struct ctl_target target;
+
+		fake_node_prepare(&fake, 0);
+		fake.old_form = form;
+		fake_node_run(&fake);
+		target = target_of("demo");
+		assert_int_equal(ctl_cluster_discover(cluster, &target, 20 * SECOND), CTL_EXIT_OK);
+		assert_int_equal(ctl_cluster_ask(cluster, 20 * SECOND), CTL_EXIT_OK);
+		assert_int_not_equal(ctl_verdict_node(cluster, &cluster->members[0]),
+				     CTL_VERDICT_HEALTHY);
+		ctl_health_problems(cluster, &problems);
+		assert_non_null(strstr(problems.texts[0], "node 1 runs a release before 0.5.0"));
+		assert_non_null(strstr(problems.texts[0], "upgrade it"));
+		ctl_findings_fini(&problems);
+		fake_node_stop(&fake);
+		ctl_cluster_destroy(cluster);
+	}
 }
 
 static void another_cluster_does_not_answer(void **state)
@@ -358,6 +382,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(pages_are_put_together),
 		cmocka_unit_test(what_was_lost_is_asked_again),
+		cmocka_unit_test(a_node_without_a_level_is_unhealthy),
 		cmocka_unit_test(another_cluster_does_not_answer),
 		cmocka_unit_test(a_node_that_cannot_serve_is_named_with_the_cause),
 		cmocka_unit_test(the_picture_has_the_cause),

@@ -169,11 +169,11 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 
 bool ctl_close_request_archive(const struct ctl_cluster *cluster,
 			       const struct ctl_closing *partitions, uint32_t count,
-			       uint64_t timeline, bool needs_answers)
+			       uint64_t timeline)
 {
 	bool fails = atomic_load(&running_watch->uploads) == 0;
 
-	(void)cluster, (void)partitions, (void)count, (void)timeline, (void)needs_answers;
+	(void)cluster, (void)partitions, (void)count, (void)timeline;
 	atomic_store(&running_watch->lacks_end, fails);
 	atomic_fetch_sub(&running_watch->uploads, !fails);
 	return true;
@@ -392,7 +392,6 @@ static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 	      by_group_and_node);
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		cluster->members[cluster->replicas[i].node - 1].cores[0].status.total++;
-		cluster->replicas[i].has_health = ctl_state_archive(watch->ledger->state) != NULL;
 		cluster->replicas[i].health.archive_wanted =
 			atomic_load(&watch->lacks_end) ? WIRE_ARCHIVE_ALL : 0;
 	}

@@ -4,6 +4,8 @@
 #include "tests/unit/control/fake_node.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/wire/level.h"
+#include "consensus/wire/rows.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -13,6 +15,8 @@
 
 #define ROLE_LEADER 3
 #define SLICE_BYTES 1200
+#define ROWS_BYTES 1000
+#define PAGE 8 /* partitions */
 #define SESSION 17
 #define LAST 100 /* entry of every group */
 
@@ -52,7 +56,10 @@ static void describe(struct exchange *exchange, const struct wire_message *messa
 {
 	const struct fake_node *fake = exchange->fake;
 	struct wire_description answer = {.total = fake->partitions, .node_count = 1};
+	uint8_t bytes[ROWS_BYTES];
+	struct wire_rows rows = {.writer = qr_writer_over(bytes, sizeof(bytes))};
 	struct wire_describe question;
+	uint32_t first;
 
 	if (wire_get_describe(message, &question) != QR_OK)
 		return;
@@ -62,14 +69,19 @@ static void describe(struct exchange *exchange, const struct wire_message *messa
 						 .cores = 1,
 						 .port = fake->port,
 						 .ip = qr_ip_of_v4(INADDR_LOOPBACK)};
-	while (question.first + answer.partition_count < fake->partitions &&
-	       answer.partition_count < WIRE_DESCRIPTION_PARTITIONS) {
-		uint32_t at = question.first + answer.partition_count;
-
-		answer.partitions[answer.partition_count] = (struct wire_partition){
+	first = question.first & ~WIRE_ROWS;
+	for (uint32_t at = first; at < fake->partitions && at < first + PAGE; at++) {
+		struct wire_partition partition = {
 			.group = fake->first_group + at, .partition = at, .replicas = 2};
-		strcpy(answer.partitions[answer.partition_count++].name, fake->log);
+
+		strcpy(partition.name, fake->log);
+		if (question.first < WIRE_ROWS) {
+			answer.partitions[answer.partition_count++] = partition;
+		} else if (fake->old_form == 0) {
+			QR_ASSERT(wire_put_partition_row(&rows, &partition));
+		}
 	}
+	answer.rows = wire_rows_written(&rows);
 	wire_put_description(begin(exchange), &answer);
 	answer.version = answer.digest = fake->version;
 	answer.nodes[0].datagram_max = WIRE_DATAGRAM_MIN;
@@ -103,35 +115,6 @@ static void fill_group(const struct fake_node *fake, struct wire_status_group *g
 	}
 }
 
-static void status(struct exchange *exchange, const struct wire_message *message)
-{
-	struct fake_node *fake = exchange->fake;
-	struct wire_status_reply answer = {
-		.node = fake->node, .cores = 1, .total = fake->partitions};
-	struct fake_members *members = &fake->members;
-	uint32_t page = members->peers != 0 ? WIRE_STATUS_GROUPS / 2 : WIRE_STATUS_GROUPS;
-	struct wire_status question;
-
-	if (wire_get_status(message, &question) != QR_OK)
-		return;
-	answer.request = question.request;
-	answer.first = question.first;
-	if (!fake->is_old)
-		question.first &= ~WIRE_STATUS_RULES;
-	while (question.first + answer.group_count < fake->partitions &&
-	       answer.group_count < page) {
-		qr_group group = fake->first_group + question.first + answer.group_count;
-
-		answer.groups[answer.group_count] = (struct wire_status_group){
-			.group = group, .term = 2, .last = LAST, .durable = LAST};
-		fill_group(fake, &answer.groups[answer.group_count++]);
-	}
-	if (members->match < LAST)
-		members->match += members->pace;
-	wire_put_status_reply(begin(exchange), &answer);
-	send_out(exchange);
-}
-
 static void move_on(struct fake_members *members)
 {
 	struct wire_members_reply *state = &members->state;
@@ -148,6 +131,54 @@ static void move_on(struct fake_members *members)
 		state->index++;
 		state->committed = false;
 	}
+}
+
+static void put_rows(const struct fake_node *fake, uint32_t first, struct wire_rows *rows)
+{
+	for (uint32_t at = first; at < fake->partitions && at < first + PAGE; at++) {
+		struct wire_replica_row row = {
+			.status = {.group = fake->first_group + at, .last = LAST, .durable = LAST},
+			.health.group = fake->first_group + at,
+			.knows_members = true,
+			.members_index = fake->members.state.index,
+		};
+
+		row.status.commit = row.members_index - !fake->members.state.committed;
+		fill_group(fake, &row.status);
+		QR_ASSERT(wire_put_replica_row(rows, &row));
+	}
+}
+
+static void status(struct exchange *exchange, const struct wire_message *message)
+{
+	struct fake_node *fake = exchange->fake;
+	struct wire_status_reply answer = {
+		.node = fake->node, .cores = 1, .total = fake->partitions};
+	struct fake_members *members = &fake->members;
+	uint8_t bytes[ROWS_BYTES];
+	struct wire_rows rows = {.writer = qr_writer_over(bytes, sizeof(bytes))};
+	struct wire_status question;
+
+	if (wire_get_status(message, &question) != QR_OK)
+		return;
+	answer.request = question.request;
+	answer.first = question.first;
+	if (question.first == WIRE_REPLICA_ROWS)
+		move_on(members);
+	if (question.first >= WIRE_REPLICA_ROWS)
+		answer.form = fake->old_form != 0 ? fake->old_form : WIRE_FORM_ROWS;
+	if (answer.form == WIRE_FORM_ROWS)
+		put_rows(fake, question.first - WIRE_REPLICA_ROWS, &rows);
+	answer.rows = wire_rows_written(&rows);
+	if (members->match < LAST)
+		members->match += members->pace;
+	wire_put_status_reply(begin(exchange), &answer);
+	if (answer.form == WIRE_FORM_ROWS && fake->old_form == 0) {
+		wire_put_level(&exchange->writer,
+			       &(struct wire_level){WIRE_LEVEL_NEWEST, WIRE_LEVEL_NEWEST,
+						    WIRE_LEVEL_NEWEST});
+	}
+	send_out(exchange);
 }
 
 static enum qr_error take_change(struct fake_members *members, const struct wire_members *change)
@@ -197,8 +228,7 @@ static void members(struct exchange *exchange, const struct wire_message *messag
 	if (question.request == members->last_request) {
 		status = members->last_status;
 	} else if (question.op == WIRE_MEMBERS_TELL) {
-		atomic_fetch_add(&members->asked, 1);
-		move_on(members);
+		status = QR_OK;
 	} else if (leader != exchange->fake->node) {
 		status = QR_NOT_LEADER;
 	} else if (question.op == WIRE_MEMBERS_CHANGE) {
@@ -509,6 +539,7 @@ void fake_node_prepare(struct fake_node *fake, unsigned ignored)
 
 	memset(fake, 0, sizeof(*fake));
 	fake->node = 1;
+	fake->version = 1;
 	fake->log = "events";
 	fake->first_group = 1;
 	fake->partitions = FAKE_PARTITIONS;

@@ -28,7 +28,7 @@ struct fake_members {
 	uint64_t lag_bytes;  /* of all peers */
 	qr_index match;	     /* of all peers; grows by `pace` with each STATUS up to 100 */
 	qr_index pace;
-	unsigned delay;	       /* TELLs until a change is committed, and then until joint is left */
+	unsigned delay;	       /* looks until a change is committed, and then until joint is left */
 	unsigned favours;      /* CHANGEs that are taken first; */
 	unsigned refusals;     /* then those that are refused, */
 	enum qr_error refusal; /* with this */
@@ -36,8 +36,7 @@ struct fake_members {
 		intrusion;   /* what somebody else makes of it with the first refusal */
 	atomic_uint changes; /* taken */
 	struct wire_members_reply state;
-	atomic_uint asked;     /* TELLs */
-	unsigned left;	       /* TELLs */
+	unsigned left;	       /* looks */
 	uint64_t last_request; /* a retransmission of this request gets `last_status` again */
 	enum qr_error last_status;
 };
@@ -47,8 +46,8 @@ struct fake_node {
 	const char *log;      /* its name; "events" */
 	qr_group first_group; /* of its partitions; 1 */
 	uint32_t partitions;  /* that it hosts and describes; FAKE_PARTITIONS */
-	uint64_t version;     /* of its description; 0: it sends none, as release 0.2.0 */
-	bool is_old;	      /* it does not know WIRE_STATUS_RULES */
+	uint64_t version;     /* of its description; 0: it sends none */
+	uint8_t old_form; /* not 0: as an unsupported release, it sends this form and no level */
 	int socket;
 	uint16_t port;
 	uint64_t cluster;

@@ -111,11 +111,10 @@ static void a_node_away_is_named_with_its_address(void **state)
 	expect_problem("node 3 is unreachable: no answer from 127.0.0.1:7000");
 	cluster.members[2].cores[0].refused = true;
 	expect_problem("node 3 is unreachable: nothing listens at 127.0.0.1:7000");
-	replicas[1].has_health = true;
 	replicas[1].health = (struct wire_health_group){
 		.group = 1, .peer_count = 1, .peers = {{.node = 3, .follows = 1}}};
 	expect_problem("start its quorated, or, if it runs on another machine, set its 'host'");
-	replicas[1].has_health = false;
+	replicas[1].health.peer_count = 0;
 }
 
 /* It runs, so nobody is told to start it. */
@@ -215,7 +214,6 @@ static void judge_follower(uint32_t at, bool follows, uint64_t lag_bytes)
 {
 	struct wire_health_group *health = &replicas[1].health;
 
-	replicas[1].has_health = true;
 	health->peer_count = 2;
 	health->peers[0] = (struct wire_health_peer){.node = 1, .follows = true};
 	health->peers[1] = (struct wire_health_peer){.node = 3, .follows = true};
@@ -382,8 +380,7 @@ static void what_replicas_say_of_themselves_is_told(void **state)
 
 	(void)state;
 	for (uint32_t i = 0; i < NODES; i++)
-		replicas[i].has_health = true;
-	expect_problem("");
+		expect_problem("");
 	for (uint32_t i = 0; i < NODES; i++) {
 		replicas[i].health = (struct wire_health_group){
 			.group = 1, .diverged = 8, .differs_index = 17, .differs_offset = 4711};
@@ -402,7 +399,6 @@ static void a_log_that_waits_for_founders_says_for_whom(void **state)
 	for (uint32_t i = 0; i < NODES; i++) {
 		replicas[i].group.role = QR_ROLE_FOLLOWER;
 		replicas[i].group.leader = 0;
-		replicas[i].has_health = true;
 		replicas[i].health.stage = WIRE_HEALTH_FOUNDING;
 		replicas[i].health.waits_for = i == 0 ? 0xc : 8;
 	}
@@ -423,7 +419,6 @@ static void a_log_of_one_node_waits_for_whom_its_other_logs_wait(void **state)
 		replicas[i].group.group = i + 1;
 		replicas[i].group.role = QR_ROLE_FOLLOWER;
 		replicas[i].group.leader = 0;
-		replicas[i].has_health = true;
 		replicas[i].health.stage = WIRE_HEALTH_FOUNDING;
 		replicas[i].health.waits_for = i == 0 ? 0 : 8;
 	}
@@ -462,7 +457,6 @@ static void a_follower_that_delays_retention_is_warned_of(void **state)
 	struct ctl_replica *leader = &cluster.replicas[0];
 
 	(void)state;
-	leader->has_health = true;
 	leader->health.peer_count = 1;
 	leader->health.peers[0] = (struct wire_health_peer){.node = 3, .follows = true};
 	expect_warning("");
@@ -523,7 +517,6 @@ static void clocks_and_disks_are_warned_of(void **state)
 	health->deletion_paused = true;
 	expect_warning("DELETION PAUSED: node 3 deletes no records by age");
 	health->deletion_paused = false;
-	health->has_upkeep_fields = true;
 	cluster.members[2].cores[0].network = WIRE_NETWORK_DEGRADED;
 	expect_warning("BOND DEGRADED: node 3");
 	cluster.members[2].cores[0].network = WIRE_NETWORK_REMOVED;
@@ -565,7 +558,6 @@ static void voters_that_have_lost_their_data_are_not_enough(void **state)
 		replicas[i].group.role = i == 0 ? QR_ROLE_FOLLOWER : WIRE_ROLE_NON_VOTER;
 	}
 	expect_problem("1 of its 3 voters answer, 2 are needed; the others have lost their data");
-	replicas[1].has_health = true;
 	replicas[1].health.waits_for = qr_nodes_of(3);
 	expect_problem("the majority's data is lost: see ");
 	expect_no_problem("check that");
@@ -584,7 +576,6 @@ static void an_only_voter_is_reported_without_others(void **state)
 	expect_problem("may have lost acknowledged records: see 'A journal is damaged'");
 	expect_no_problem("other");
 	expect_no_problem("filled");
-	replicas[0].has_health = true;
 	replicas[0].health.stage = WIRE_HEALTH_LOST;
 	replicas[0].group.last = 7;
 	expect_problem("'quorate log continue' continues without them");
@@ -601,7 +592,6 @@ static void a_log_without_hard_state_that_is_kept_is_not_given_up(void **state)
 	expect_problem("the others have lost their hard state, and keep their logs: see");
 	expect_problem("events/0 on node 2 has lost its hard state and does not vote");
 	expect_problem("check that they run; it keeps its data until another node leads");
-	replicas[1].has_health = true;
 	replicas[1].health.waits_for = 8;
 	expect_problem(
 		"until it is filled and has heard from node 3: check that quorated runs there");
@@ -619,7 +609,6 @@ static void a_new_learner_has_lost_nothing(void **state)
 	replicas[2].group.role = WIRE_ROLE_NON_VOTER;
 	expect_problem("events/0 on node 3 started as an empty learner and does not vote");
 	expect_no_problem("has lost");
-	replicas[1].has_health = true;
 	replicas[1].health.peer_count = 1;
 	replicas[1].health.peers[0] = (struct wire_health_peer){.node = 3, .follows = true};
 	replicas[1].group.commit = replicas[2].group.commit + 1;
@@ -632,7 +621,6 @@ static void two_replicas_without_hard_state_need_a_removal(void **state)
 	(void)state;
 	for (unsigned i = 0; i <= 2; i += 2) {
 		replicas[i].group.role = WIRE_ROLE_NON_VOTER;
-		replicas[i].has_health = true;
 		replicas[i].health.waits_for = qr_nodes_of(i == 0 ? 3 : 1);
 	}
 	replicas[1].group.configuration = (struct qr_configuration){.voters = qr_nodes_of(2)};
@@ -751,10 +739,9 @@ static void a_brief_status_leaves_out_only_what_is_well(void **state)
 	(void)state;
 	assert_int_equal(replicas_in_brief(), NODES); /* nodes that do not tell their health */
 	for (unsigned i = 0; i < NODES; i++)
-		replicas[i].has_health = true;
-	*leader = (struct wire_health_group){
-		.peer_count = 2,
-		.peers = {{.node = 1, .follows = true}, {.node = 3, .follows = true}}};
+		*leader = (struct wire_health_group){
+			.peer_count = 2,
+			.peers = {{.node = 1, .follows = true}, {.node = 3, .follows = true}}};
 	assert_int_equal(replicas_in_brief(), 0);
 
 	leader->peers[0].lag_bytes = 4096;
@@ -798,19 +785,19 @@ static void a_leader_with_only_a_commit_quorum_is_irreplaceable(void **state)
 	expect_problem("1 of its 5 voters answer, 4 are needed");
 }
 
-static void a_setting_that_is_not_in_force_names_the_old_node(void **state)
+static void a_setting_that_is_not_in_force_is_named(void **state)
 {
 	struct ctl_findings warnings;
 
 	(void)state;
 	replicas[0].group.wanted.engine = QR_ENGINE_PAXOS;
-	cluster.members[2].is_old = true;
 	ctl_health_warnings(&cluster, &warnings);
 	assert_int_equal(warnings.count, 1);
 	assert_string_equal(
 		warnings.texts[0],
 		"SETTING NOT IN FORCE: events/0 does not use the engine or commit quorum "
-		"that is set on node 1; upgrade to release 0.3.0 or later on node 3");
+		"that is set on node 1; if that lasts, start all its members, and check that "
+		"their configuration files agree");
 	ctl_findings_fini(&warnings);
 	use_two_of_four();
 	ctl_health_warnings(&cluster, &warnings);
@@ -879,7 +866,7 @@ int main(void)
 		cmocka_unit_test_setup(tables_fit_eighty_columns, set_up),
 		cmocka_unit_test_setup(json_has_what_the_tables_have, set_up),
 		cmocka_unit_test_setup(a_leader_with_only_a_commit_quorum_is_irreplaceable, set_up),
-		cmocka_unit_test_setup(a_setting_that_is_not_in_force_names_the_old_node, set_up),
+		cmocka_unit_test_setup(a_setting_that_is_not_in_force_is_named, set_up),
 		cmocka_unit_test_setup(an_unreachable_node_does_not_look_empty, set_up),
 	};
 

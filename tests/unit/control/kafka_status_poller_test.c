@@ -39,7 +39,7 @@ enum qr_error ask(struct dp_client *client, const struct dp_question *question)
 static void expect(unsigned core, enum qr_error error)
 {
 	static const struct dp_config config;
-	static struct dp_answer answer = {.status.cores = 3};
+	static struct dp_answer answer = {.status = {.cores = 3, .form = WIRE_FORM_ROWS}};
 
 	poller.polls[1].due_ns = 0;
 	kafka_status_poller_tick(&poller, NULL, &config);
@@ -64,7 +64,7 @@ static void a_stuck_core_does_not_hide_the_later_ones(void **state)
 }
 
 /* Answer for a core with 200 groups until the poller pauses. Returns the number of pages. */
-static unsigned count_pages(bool has_rows, uint32_t role_changes)
+static unsigned count_pages(uint32_t role_changes)
 {
 	static const struct dp_config config;
 	static const uint8_t rows[20]; /* each repeats the row before */
@@ -73,16 +73,14 @@ static unsigned count_pages(bool has_rows, uint32_t role_changes)
 	poller.polls[1].due_ns = 0;
 	kafka_status_poller_tick(&poller, NULL, &config);
 	for (; poller.polls[1].is_asking && count < 100; count++) {
-		const struct dp_answer answer = {
-			.status = {
-				.cores = 1,
-				.total = 200,
-				.first = asked.first,
-				.has_rows = has_rows,
-				.role_changes = role_changes,
-				.rows = {rows, has_rows ? sizeof(rows) : 0},
-				.group_count = asked.first < WIRE_ROWS ? WIRE_STATUS_GROUPS : 0,
-			}};
+		const struct dp_answer answer = {.status = {
+							 .cores = 1,
+							 .total = 200,
+							 .first = asked.first,
+							 .form = WIRE_FORM_ROWS,
+							 .role_changes = role_changes,
+							 .rows = {rows, sizeof(rows)},
+						 }};
 
 		asked.on_answer(asked.context, &answer);
 	}
@@ -93,12 +91,12 @@ static void a_quiet_node_costs_one_page_until_a_role_changes(void **state)
 {
 	(void)state;
 	memset(&poller, 0, sizeof(poller));
-	assert_int_equal(count_pages(false, 0), 1 + 25);
-	assert_int_equal(count_pages(true, 0), 1);
-	assert_int_equal(count_pages(true, 0), 1);
-	assert_int_equal(count_pages(true, 1), 8);
-	assert_int_equal(count_pages(true, 1), 10);
-	assert_int_equal(count_pages(true, 1), 1);
+	assert_int_equal(count_pages(0), 10);
+	assert_int_equal(count_pages(0), 1);
+	assert_int_equal(count_pages(0), 1);
+	assert_int_equal(count_pages(1), 8);
+	assert_int_equal(count_pages(1), 10);
+	assert_int_equal(count_pages(1), 1);
 }
 
 int main(void)

@@ -127,7 +127,6 @@ static void what_replicas_should_be_is_told(void **state)
 	assert_null(strstr(text, "quorate_replica_stage" CLUSTER));
 	assert_null(strstr(text, "quorate_node_clock_offset_seconds" CLUSTER));
 	expect("quorate_node_in_use" CLUSTER ",node=\"3\"} 1");
-	replicas[1].has_health = true;
 	health->stage = WIRE_HEALTH_FOUNDING;
 	health->diverged = 8;
 	health->peer_count = 2;

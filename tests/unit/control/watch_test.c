@@ -236,23 +236,10 @@ static void a_node_that_is_away_is_told(void **state)
 	picture = ctl_watch_next(watch, PATIENCE);
 	assert_non_null(picture);
 	assert_int_equal(picture->cluster->replica_count, 0);
-	assert_true(
-		picture->cluster->members[0].is_old); /* as it answered before, without HEALTH */
 	assert_true(picture->problems.count > 0);
 	assert_non_null(strstr(picture->problems.texts[0], "node 1 is unreachable"));
 	ctl_watch_release(watch, picture);
 	fake_node_start(&fake, 0); /* for tear_down */
-}
-
-/* The fake node does not answer HEALTH, so nothing tells its release. */
-static void a_node_counts_as_outdated_until_its_release_is_known(void **state)
-{
-	const struct ctl_picture *picture = ctl_watch_take(watch);
-	qr_nodes outdated = picture->outdated;
-
-	(void)state;
-	ctl_watch_release(watch, picture);
-	assert_int_equal(outdated, qr_nodes_of(1));
 }
 
 /* The node misses as many pictures as the context says. */
@@ -294,7 +281,6 @@ int main(void)
 		TEST(many_partitions_are_looked_at_when_somebody_asks),
 		TEST(many_look_at_once),
 		TEST(a_node_that_is_away_is_told),
-		TEST(a_node_counts_as_outdated_until_its_release_is_known),
 		TEST(a_decision_waits_for_a_slow_node_but_not_for_ever),
 	};
 

@@ -115,8 +115,7 @@ static void impossible_status_replies_are_malformed(void **state)
 	} cases[] = {
 		{8, 64},   /* node */
 		{11, 2},   /* direct_io */
-		{12, 1},   /* the form of a health reply, which is shorter */
-		{12, 2},   /* no form */
+		{12, 4},   /* no form */
 		{13, 1},   /* reserved */
 		{320, 0},  /* groups: fewer than are here */
 		{320, 2},  /* more */
