@@ -30,10 +30,11 @@ static inline void qr_refusals_ask(int fd)
 
 /**
  * Take one report; never blocks.
- * @param ret_port  0: it tells of something else than a port that nobody has.
+ * @param ret_is_closed  nobody has that port; false: the datagram failed for another reason.
  * @return false: there is none.
  */
-static inline bool qr_refusal_take(int fd, struct qr_ip *ret_ip, uint16_t *ret_port)
+static inline bool qr_refusal_take(int fd, struct qr_ip *ret_ip, uint16_t *ret_port,
+				   bool *ret_is_closed)
 {
 	union {
 		struct cmsghdr align;
@@ -54,9 +55,8 @@ static inline bool qr_refusal_take(int fd, struct qr_ip *ret_ip, uint16_t *ret_p
 	/* This is the only control message: no socket here asks for others with its reports. */
 	if (message.msg_controllen >= CMSG_LEN(sizeof(error)))
 		memcpy(&error, CMSG_DATA(&control.align), sizeof(error));
-	*ret_port = 0;
-	if (error.ee_errno == ECONNREFUSED)
-		qr_address_from_socket(&to, ret_ip, ret_port);
+	*ret_is_closed = error.ee_errno == ECONNREFUSED;
+	qr_address_from_socket(&to, ret_ip, ret_port);
 	return true;
 }
 

@@ -63,6 +63,7 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'http/call.c',
   'http/exchange.c',
   'http/response.c',
+  'net/asker.c',
   'net/endpoints.c',
   'net/node_client.c',
   'net/udp.c',

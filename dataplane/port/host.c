@@ -81,9 +81,11 @@ static struct host_port *host_of(struct dp_port *port)
 static void note_refusals(struct host_queue *queue, int fd)
 {
 	struct dp_address to = {0};
+	bool is_closed;
 
-	for (unsigned i = 0; i < QR_REFUSALS_MAX && qr_refusal_take(fd, &to.ip, &to.udp); i++) {
-		if (to.udp != 0 && queue->gone_count < QR_REFUSALS_MAX)
+	for (unsigned i = 0;
+	     i < QR_REFUSALS_MAX && qr_refusal_take(fd, &to.ip, &to.udp, &is_closed); i++) {
+		if (is_closed && queue->gone_count < QR_REFUSALS_MAX)
 			queue->gone[queue->gone_count++] = to;
 	}
 }

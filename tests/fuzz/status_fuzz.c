@@ -30,7 +30,7 @@ void ctl_complain(const char *format, ...)
 }
 
 /** Overwrite what an honest node would not get wrong. */
-static void mend(const struct ctl_ask *ask, uint8_t *body, size_t body_bytes)
+static void mend(const struct dp_ask *ask, uint8_t *body, size_t body_bytes)
 {
 	if (ask->type != WIRE_STATUS || body_bytes <= NODE_AT)
 		return;
@@ -43,15 +43,14 @@ static void mend(const struct ctl_ask *ask, uint8_t *body, size_t body_bytes)
 	}
 }
 
-static bool decode(const struct ctl_ask *ask, struct wire_message *message,
-		   struct ctl_answer *ret_answer)
+static bool decode(const struct dp_ask *ask, struct wire_message *message,
+		   struct dp_answer *ret_answer)
 {
 	size_t tail_bytes = qr_earlier(message->body.size_bytes, WIRE_LEVEL_BYTES);
 	/* The body's last bytes also stand for the message that may follow it. */
 	struct qr_reader rest = qr_reader_over(
 		message->body.data + message->body.size_bytes - tail_bytes, tail_bytes);
 
-	ret_answer->type = ask->type;
 	if (ask->type == WIRE_DESCRIBE) {
 		message->type = WIRE_DESCRIPTION;
 		return wire_get_description(message, &ret_answer->description) == QR_OK;
@@ -66,18 +65,18 @@ static bool decode(const struct ctl_ask *ask, struct wire_message *message,
 /** In the place of control/shared/cluster/query.c: the answers of the input to the questions of the
  * command.
  */
-enum qr_error ctl_query(const char *cluster, struct ctl_ask *asks, size_t ask_count, qr_ns timeout,
-			ctl_query_taker take)
+enum qr_error ctl_query(const char *cluster, struct dp_ask *asks, size_t ask_count, qr_ns timeout,
+			dp_take_fn take)
 {
 	static uint8_t body[4096];
-	static struct ctl_answer answer;
+	static struct dp_answer answer;
 
 	(void)cluster;
 	(void)timeout;
 	for (unsigned a = 0; a < ANSWERS_MAX && qr_reader_left(&input) != 0 && ask_count != 0;
 	     a++) {
 		uint8_t flags = qr_read_u8(&input);
-		struct ctl_ask *ask = &asks[qr_read_u8(&input) % ask_count];
+		struct dp_ask *ask = &asks[qr_read_u8(&input) % ask_count];
 		size_t wanted = qr_read_u16(&input) % sizeof(body);
 		size_t left = qr_reader_left(&input);
 		struct wire_message message = {.body = {body, wanted < left ? wanted : left}};

@@ -79,7 +79,7 @@ static struct waiters find_waiters(const struct ctl_cluster *cluster,
 	return waiters;
 }
 
-static void take_answer(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_answer(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	struct waiter *waiter = ask->context;
 
@@ -106,7 +106,7 @@ static void complain_of(const struct ctl_cluster *cluster, const struct waiter *
 /** Returns false after printing the first refusal. */
 static bool ask_all(const struct ctl_cluster *cluster, const struct waiters *waiters, bool gives_up)
 {
-	struct ctl_ask *asks = ctl_heap_take(waiters->count, sizeof(*asks));
+	struct dp_ask *asks = ctl_heap_take(waiters->count, sizeof(*asks));
 	uint32_t count = 0;
 
 	for (uint32_t w = 0; w < waiters->count; w++) {

@@ -18,7 +18,7 @@
 #define LATE_POLLS 10 /* without an arrival, before the missing probes count as lost */
 #define POLL_MS 50
 
-static void choose_probe(struct ctl_ask *ask, uint16_t number)
+static void choose_probe(struct dp_ask *ask, uint16_t number)
 {
 	const struct ctl_path *path = ask->context;
 
@@ -31,7 +31,7 @@ static void choose_probe(struct ctl_ask *ask, uint16_t number)
 	}
 }
 
-static void take_reply(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_reply(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	struct ctl_path *path = ask->context;
 
@@ -46,19 +46,19 @@ static void take_reply(struct ctl_ask *ask, const struct ctl_answer *answer)
 /* Send the rest of a series, and fetch its counts. */
 static bool ask_all(struct ctl_paths *test, uint64_t series)
 {
-	struct ctl_ask *asks = ctl_heap_take(test->count, sizeof(*asks));
+	struct dp_ask *asks = ctl_heap_take(test->count, sizeof(*asks));
 	enum qr_error error;
 
 	for (size_t i = 0; i < test->count; i++) {
 		struct ctl_path *path = &test->paths[i];
 
-		asks[i] = (struct ctl_ask){.ip = path->from->ip,
-					   .port = (uint16_t)(path->from->port + path->core),
-					   .node = path->from->node,
-					   .type = WIRE_PATH,
-					   .path = {.series = series, .peer = path->to},
-					   .context = path,
-					   .done = path->is_abandoned};
+		asks[i] = (struct dp_ask){.ip = path->from->ip,
+					  .port = (uint16_t)(path->from->port + path->core),
+					  .node = path->from->node,
+					  .type = WIRE_PATH,
+					  .path = {.series = series, .peer = path->to},
+					  .context = path,
+					  .done = path->is_abandoned};
 	}
 	error = ctl_query(test->cluster, asks, test->count, test->timeout, take_reply);
 	for (size_t i = 0; i < test->count; i++)

@@ -181,26 +181,21 @@ static bool restore(struct recovery *recovery)
 
 /* ---- a lost majority ---- */
 
-static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
-{
-	ask->done = answer->status.node == ask->node;
-}
-
 /** A node that answers is not lost, and its cluster may be serving. */
 static bool are_others_silent(const struct recovery *recovery)
 {
 	const struct ctl_target *target = recovery->target;
-	struct ctl_ask asks[CTL_TARGET_NODES_MAX];
+	struct dp_ask asks[CTL_TARGET_NODES_MAX];
 
 	for (uint32_t i = 0; i < target->node_count; i++) {
-		asks[i] = (struct ctl_ask){
+		asks[i] = (struct dp_ask){
 			target->nodes[i].ip, target->nodes[i].port, target->nodes[i].node,
 			WIRE_STATUS,
 			.done = qr_nodes_has(recovery->choices->survivors, target->nodes[i].node)};
 	}
 	ctl_history_follow(target->config, recovery->node->node);
 	ctl_access_init(target, 0);
-	if (ctl_query(target->cluster, asks, target->node_count, PATIENCE_NS, take_status) != QR_OK)
+	if (ctl_query(target->cluster, asks, target->node_count, PATIENCE_NS, NULL) != QR_OK)
 		return false;
 	for (uint32_t i = 0; i < target->node_count; i++) {
 		if (asks[i].done && !qr_nodes_has(recovery->choices->survivors, asks[i].node)) {

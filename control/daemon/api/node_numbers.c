@@ -43,7 +43,7 @@ struct survey {
 	qr_group generation; /* for a new holder */
 };
 
-static void take_description(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_description(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	struct survey *survey = ask->context;
 
@@ -59,7 +59,7 @@ static struct survey ask_nodes(const struct ctl_http_call *call)
 	const struct ctl_daemon *daemon = call->daemon;
 	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
 	struct dp_config *config = ctl_api_config_now(call);
-	struct ctl_ask asks[DP_CONFIG_NODES_MAX];
+	struct dp_ask asks[DP_CONFIG_NODES_MAX];
 	struct survey survey = {0};
 
 	survey.generation =
@@ -69,11 +69,11 @@ static struct survey ask_nodes(const struct ctl_http_call *call)
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *node = &config->nodes[i];
 
-		asks[i] = (struct ctl_ask){.ip = node->host_ip,
-					   .port = node->host_port,
-					   .node = node->node,
-					   .type = WIRE_DESCRIBE,
-					   .context = &survey};
+		asks[i] = (struct dp_ask){.ip = node->host_ip,
+					  .port = node->host_port,
+					  .node = node->node,
+					  .type = WIRE_DESCRIBE,
+					  .context = &survey};
 		survey.listed |= qr_nodes_of(node->node);
 	}
 	(void)!ctl_query(config->cluster, asks, config->node_count, QR_SECOND, take_description);

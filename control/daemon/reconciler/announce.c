@@ -32,17 +32,12 @@
 
 /* ---- asking nodes ---- */
 
-static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
-{
-	ask->done = answer->status.node == ask->node;
-}
-
 /* Errors: QR_NOT_FOUND  the node does not answer there; QR_IO  it cannot be asked. */
 static enum qr_error probe(const struct ctl_daemon *daemon, struct ctl_address at, qr_ns timeout)
 {
-	struct ctl_ask ask = {
+	struct dp_ask ask = {
 		.ip = at.ip, .port = at.port, .node = daemon->node, .type = WIRE_STATUS};
-	enum qr_error error = ctl_query(daemon->config->cluster, &ask, 1, timeout, take_status);
+	enum qr_error error = ctl_query(daemon->config->cluster, &ask, 1, timeout, NULL);
 
 	return error == QR_OK && !ask.done ? QR_NOT_FOUND : error;
 }
@@ -65,7 +60,7 @@ static void note(struct search *search, struct qr_ip ip, uint16_t port)
 		search->elsewhere = (struct ctl_address){ip, port};
 }
 
-static void take_description(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_description(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	struct search *search = ask->context;
 
@@ -81,7 +76,7 @@ static void take_description(struct ctl_ask *ask, const struct ctl_answer *answe
 static void ask_peers(const struct ctl_daemon *daemon, struct search *search)
 {
 	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
-	struct ctl_ask asks[CTL_TARGET_NODES_MAX];
+	struct dp_ask asks[CTL_TARGET_NODES_MAX];
 	size_t count = 0;
 
 	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
@@ -89,11 +84,11 @@ static void ask_peers(const struct ctl_daemon *daemon, struct search *search)
 
 		if (peer->node == daemon->node)
 			continue;
-		asks[count++] = (struct ctl_ask){.ip = peer->ip,
-						 .port = peer->port,
-						 .node = peer->node,
-						 .type = WIRE_DESCRIBE,
-						 .context = search};
+		asks[count++] = (struct dp_ask){.ip = peer->ip,
+						.port = peer->port,
+						.node = peer->node,
+						.type = WIRE_DESCRIBE,
+						.context = search};
 	}
 	ctl_watch_release(daemon->watch, picture);
 	search->answered = count == 0;
@@ -201,7 +196,7 @@ static bool move(const struct ctl_daemon *daemon, const struct search *search)
 	return true;
 }
 
-static void take_card(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_card(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	*(struct qr_ip *)ask->context = answer->path.card.ip;
 	ask->done = true;
@@ -212,12 +207,12 @@ static bool move_card(const struct ctl_daemon *daemon, const struct dp_node_conf
 {
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
 	struct qr_ip in_use = {0};
-	struct ctl_ask ask = {.ip = own->host_ip,
-			      .port = own->host_port,
-			      .node = own->node,
-			      .type = WIRE_PATH,
-			      .path = {.peer = own->node},
-			      .context = &in_use};
+	struct dp_ask ask = {.ip = own->host_ip,
+			     .port = own->host_port,
+			     .node = own->node,
+			     .type = WIRE_PATH,
+			     .path = {.peer = own->node},
+			     .context = &in_use};
 	qr_node holder = 0;
 
 	for (uint32_t i = 0; i < ctl_state_node_count(state); i++) {
@@ -350,9 +345,9 @@ static bool find_peer(const struct dp_config *config, const char *listed, qr_nod
 	return ret_peer->host_port != 0;
 }
 
-static struct ctl_ask status_ask(qr_node node, struct qr_ip ip, uint16_t port)
+static struct dp_ask status_ask(qr_node node, struct qr_ip ip, uint16_t port)
 {
-	return (struct ctl_ask){.ip = ip, .port = port, .node = node, .type = WIRE_STATUS};
+	return (struct dp_ask){.ip = ip, .port = port, .node = node, .type = WIRE_STATUS};
 }
 
 bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_config *config,
@@ -360,7 +355,7 @@ bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_conf
 {
 	const struct dp_node_config *section = dp_config_node(config, own);
 	struct dp_node_config *peers = ctl_heap_take(QR_NODE_MAX, sizeof(*peers));
-	struct ctl_ask *asks = ctl_heap_take(QR_NODE_MAX, 2 * sizeof(*asks)); /* in use, recorded */
+	struct dp_ask *asks = ctl_heap_take(QR_NODE_MAX, 2 * sizeof(*asks)); /* in use, recorded */
 	const struct ctl_state *state = ctl_ledger_lock(ledger);
 	size_t count = 0;
 	bool is_done;
@@ -382,8 +377,8 @@ bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_conf
 		count++;
 	}
 	ctl_ledger_unlock(ledger);
-	is_done = count == 0 ||
-		  ctl_query(config->cluster, asks, 2 * count, PATIENCE, take_status) == QR_OK;
+	is_done =
+		count == 0 || ctl_query(config->cluster, asks, 2 * count, PATIENCE, NULL) == QR_OK;
 	for (size_t i = 0; is_done && i < count; i++) {
 		if (asks[2 * i].done && !asks[2 * i + 1].done)
 			is_done = submit(ledger, own, &peers[i]);

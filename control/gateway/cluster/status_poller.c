@@ -91,7 +91,7 @@ static void on_answer(void *context, const struct dp_answer *answer)
 		miss(poll);
 		return;
 	}
-	if (answer->disk != WIRE_DISK_WORKS) {
+	if (answer->delays.disk != WIRE_DISK_WORKS) {
 		poll->poller->health.bad_disks |= qr_nodes_of(poll->node);
 	} else {
 		poll->poller->health.bad_disks &= ~qr_nodes_of(poll->node);

@@ -7,7 +7,7 @@
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/history.h"
 
-#include "dataplane/client/auth/access.h"
+#include "dataplane/client/internal/asker.h"
 #include "dataplane/client/internal/client.h"
 #include "storage/format/policy.h"
 
@@ -120,18 +120,16 @@ void ctl_access_raise_mode(enum seal_mode mode)
 		continue;
 }
 
-enum qr_error ctl_access_create(const char *cluster, uint32_t incarnation,
-				struct dp_access **ret_access)
+struct dp_asker *ctl_access_create_asker(const char *cluster)
 {
-	enum qr_error error;
+	struct dp_asker *asker;
 
 	(void)pthread_mutex_lock(&lock);
-	error = dp_access_create(
-		&(struct dp_access_config){&identity, cluster, incarnation, nodes, node_count,
-					   timeout != 0 ? timeout : TICKET_PATIENCE},
-		ret_access);
+	asker = dp_asker_create(&(struct dp_asker_config){&identity, cluster, nodes, node_count,
+							  timeout != 0 ? timeout : TICKET_PATIENCE,
+							  timeout == 0});
 	(void)pthread_mutex_unlock(&lock);
-	return error;
+	return asker;
 }
 
 void ctl_access_set_timeout(qr_ns named)
@@ -139,16 +137,6 @@ void ctl_access_set_timeout(qr_ns named)
 	(void)pthread_mutex_lock(&lock);
 	timeout = named;
 	(void)pthread_mutex_unlock(&lock);
-}
-
-qr_ns ctl_access_grace(void)
-{
-	qr_ns grace;
-
-	(void)pthread_mutex_lock(&lock);
-	grace = timeout != 0 ? 0 : TICKET_PATIENCE;
-	(void)pthread_mutex_unlock(&lock);
-	return grace;
 }
 
 static char *copy_of(const char *text)

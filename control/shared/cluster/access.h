@@ -27,15 +27,10 @@ bool ctl_access_set(const char *name, const char *value);
 /** The cluster has become stricter than the file says. Above `off` nothing travels in the open. */
 void ctl_access_raise_mode(enum seal_mode mode);
 
-struct dp_access;
-
-/** An access (dataplane/client/internal/credentials.h), as this process. Errors: QR_NO_MEMORY. */
-QR_MUST_USE enum qr_error ctl_access_create(const char *cluster, uint32_t incarnation,
-					    struct dp_access **ret_access);
+/** dp_asker_create, as this process. */
+struct dp_asker *ctl_access_create_asker(const char *cluster);
 /** The timeout that the person has named, or 0. Before the first question. */
 void ctl_access_set_timeout(qr_ns named);
-/** How long a question may wait for a ticket beyond its own time: 0 if a timeout was named. */
-qr_ns ctl_access_grace(void);
 /** quorate_connect, as this process. After QR_DENIED or QR_CONFIG, quorate_reason says why. */
 QR_MUST_USE enum qr_error ctl_access_connect(const struct quorate_options *options,
 					     struct quorate_client **ret_client);

@@ -143,7 +143,7 @@ struct account {
 struct inquiry {
 	struct ctl_cluster *cluster;
 	size_t ask_count;
-	struct ctl_ask asks[CTL_TARGET_NODES_MAX];
+	struct dp_ask asks[CTL_TARGET_NODES_MAX];
 	struct account accounts[CTL_TARGET_NODES_MAX];
 	bool replaces;	 /* the newest account that is whole takes the place of what was known */
 	bool is_begun;	 /* a node has given its first page */
@@ -194,7 +194,7 @@ static void close_needless_asks(struct inquiry *inquiry)
 		return;
 	for (size_t i = 0; i < inquiry->ask_count; i++) {
 		const struct account *account = &inquiry->accounts[i];
-		struct ctl_ask *ask = &inquiry->asks[i];
+		struct dp_ask *ask = &inquiry->asks[i];
 
 		if (inquiry->replaces && account->version > cluster->version) {
 			ask->until = 0;
@@ -235,7 +235,7 @@ static void take_account(struct inquiry *inquiry, const struct account *account)
 	inquiry->is_told = true;
 }
 
-static bool is_own_address(const struct ctl_ask *ask, const struct wire_description *description)
+static bool is_own_address(const struct dp_ask *ask, const struct wire_description *description)
 {
 	for (uint32_t i = 0; i < description->node_count; i++) {
 		if (wire_endpoint_is_at(&description->nodes[i], ask->ip, ask->port))
@@ -254,7 +254,7 @@ static void add_to_account(struct account *account, const struct wire_partition 
 	account->partitions[account->partition_count++] = *partition;
 }
 
-static void take_page(struct ctl_ask *ask, const struct wire_description *description)
+static void take_page(struct dp_ask *ask, const struct wire_description *description)
 {
 	struct account *account = ask->context;
 	struct ctl_cluster *cluster = account->inquiry->cluster;
@@ -293,12 +293,10 @@ static void take_page(struct ctl_ask *ask, const struct wire_description *descri
 	take_account(account->inquiry, account);
 }
 
-static void take_description(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_description(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	struct account *account = ask->context;
 
-	if (answer->description.first != ask->first)
-		return; /* a repeated page */
 	take_page(ask, &answer->description);
 	close_needless_asks(account->inquiry);
 }
@@ -308,11 +306,11 @@ static void add_ask(struct inquiry *inquiry, const struct wire_endpoint *endpoin
 	struct account *account = &inquiry->accounts[inquiry->ask_count];
 
 	account->inquiry = inquiry;
-	inquiry->asks[inquiry->ask_count++] = (struct ctl_ask){.ip = endpoint->ip,
-							       .port = endpoint->port,
-							       .node = endpoint->node,
-							       .type = WIRE_DESCRIBE,
-							       .context = account};
+	inquiry->asks[inquiry->ask_count++] = (struct dp_ask){.ip = endpoint->ip,
+							      .port = endpoint->port,
+							      .node = endpoint->node,
+							      .type = WIRE_DESCRIBE,
+							      .context = account};
 }
 
 /** That nobody answers is no error. */
@@ -453,10 +451,11 @@ static struct ctl_replica *add_replica(struct ctl_cluster *cluster)
 	return &cluster->replicas[cluster->replica_count++];
 }
 
-static void take_rows(struct ctl_ask *ask, const struct wire_status_reply *status)
+static void take_rows(struct dp_ask *ask, const struct wire_status_reply *status)
 {
 	struct wire_rows rows = wire_rows_over(status->rows);
 	struct asking *asking = ask->context;
+	uint32_t first = ask->first;
 	struct wire_replica_row row;
 
 	for (; wire_next_replica_row(&rows, &row); ask->first++) {
@@ -464,7 +463,7 @@ static void take_rows(struct ctl_ask *ask, const struct wire_status_reply *statu
 			continue; /* a new group has shifted the pages */
 		asking->next_group = row.status.group + 1;
 		*add_replica(asking->cluster) = (struct ctl_replica){
-			.node = status->node,
+			.node = ask->node,
 			.group = row.status,
 			.knows_members = row.knows_members,
 			.has_consumers = row.has_consumers,
@@ -475,17 +474,15 @@ static void take_rows(struct ctl_ask *ask, const struct wire_status_reply *statu
 	asking->core->network = status->health.network;
 	asking->core->row_count = ask->first - WIRE_REPLICA_ROWS;
 	asking->core->status.total = status->total;
-	ask->done = asking->core->row_count >= status->total || ask->first == status->first;
+	ask->done = asking->core->row_count >= status->total || ask->first == first;
 }
 
-static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_status(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	const struct wire_status_reply *status = &answer->status;
 	struct asking *asking = ask->context;
 	struct ctl_member *member = asking->member;
 
-	if (status->node != ask->node || status->first != ask->first)
-		return;
 	member->foreign |= status->foreign;
 	if (ask->first == 0) {
 		asking->core->answered = true;
@@ -574,7 +571,7 @@ void ctl_cluster_doubt_followers(struct ctl_cluster *cluster)
 
 enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 {
-	struct ctl_ask asks[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
+	struct dp_ask asks[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
 	struct asking askings[CTL_TARGET_NODES_MAX * CTL_CLUSTER_CORES_MAX];
 	size_t ask_count = 0;
 	enum qr_error error;
@@ -587,7 +584,7 @@ enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 		for (uint8_t core = 0; core < endpoint->cores; core++) {
 			askings[ask_count] =
 				(struct asking){cluster, member, &member->cores[core], 0};
-			asks[ask_count] = (struct ctl_ask){
+			asks[ask_count] = (struct dp_ask){
 				.ip = endpoint->ip,
 				.port = (uint16_t)(endpoint->port + core),
 				.node = endpoint->node,

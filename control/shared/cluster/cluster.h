@@ -18,7 +18,7 @@
 struct ctl_core {
 	bool answered;
 	bool refused;			 /* nothing listens there */
-	enum qr_error strange;		 /* as in ctl_ask */
+	enum qr_error strange;		 /* as in dp_ask */
 	uint8_t network;		 /* enum wire_network */
 	struct wire_status_reply status; /* its counters, and how many groups it has */
 	uint32_t row_count;		 /* of those groups, how many it has reported */

@@ -123,7 +123,7 @@ static char *find_obstacles(const struct ctl_cluster *cluster,
 
 /* ---- confirming ---- */
 
-static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_status(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	ask->done = true;
 	if (answer->level.confirmed >= WIRE_LEVEL_NEWEST)
@@ -134,7 +134,7 @@ static void take_status(struct ctl_ask *ask, const struct ctl_answer *answer)
 static qr_nodes confirm(const struct ctl_cluster *cluster)
 {
 	qr_ns until_ns = ctl_clock_now() + CONFIRM_NS;
-	struct ctl_ask asks[CTL_TARGET_NODES_MAX];
+	struct dp_ask asks[CTL_TARGET_NODES_MAX];
 	qr_nodes left = 0;
 
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
@@ -145,14 +145,14 @@ static qr_nodes confirm(const struct ctl_cluster *cluster)
 		for (uint32_t i = 0; i < cluster->member_count; i++) {
 			const struct wire_endpoint *node = &cluster->members[i].endpoint;
 
-			asks[i] = (struct ctl_ask){.ip = node->ip,
-						   .port = node->port,
-						   .node = node->node,
-						   .type = WIRE_STATUS,
-						   .first = WIRE_REPLICA_ROWS,
-						   .confirms_level = true,
-						   .context = &left,
-						   .done = !qr_nodes_has(left, node->node)};
+			asks[i] = (struct dp_ask){.ip = node->ip,
+						  .port = node->port,
+						  .node = node->node,
+						  .type = WIRE_STATUS,
+						  .first = WIRE_REPLICA_ROWS,
+						  .confirms_level = true,
+						  .context = &left,
+						  .done = !qr_nodes_has(left, node->node)};
 		}
 		(void)!ctl_query(cluster->name, asks, cluster->member_count, QR_SECOND,
 				 take_status);

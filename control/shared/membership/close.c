@@ -36,7 +36,7 @@ static void take_leaders_answer(struct ctl_closing *partition,
 	}
 }
 
-static void take_answer(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_answer(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	const struct wire_members_reply *reply = &answer->members;
 	struct ctl_closing *partition = ask->context;
@@ -70,14 +70,14 @@ static uint32_t ask_round(const struct ctl_cluster *cluster, struct ctl_closing 
 			  uint32_t count, enum ctl_close_state from)
 {
 	const struct wire_members check = {.op = WIRE_MEMBERS_TELL, .known = WIRE_CLOSE_FORMAT};
-	struct ctl_ask *asks = ctl_heap_take(count, sizeof(*asks));
+	struct dp_ask *asks = ctl_heap_take(count, sizeof(*asks));
 	uint32_t most = from == CTL_CLOSE_READY ? CLOSING_MAX : count;
 	uint32_t ask_count = 0;
 	uint32_t left = 0;
 
 	for (uint32_t i = 0; i < count && ask_count < most; i++) {
 		struct ctl_closing *partition = &partitions[i];
-		struct ctl_ask *ask = &asks[ask_count];
+		struct dp_ask *ask = &asks[ask_count];
 		const struct wire_members act = {.op = partition->trims ? WIRE_MEMBERS_TRIM
 									: WIRE_MEMBERS_CLOSE,
 						 .known = partition->before};
@@ -136,7 +136,7 @@ void ctl_close_advance(const struct ctl_cluster *cluster, struct ctl_closing *pa
 	}
 }
 
-static void take_consent(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_consent(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	bool *is_refused = ask->context;
 
@@ -148,12 +148,12 @@ bool ctl_close_request_archive(const struct ctl_cluster *cluster,
 			       const struct ctl_closing *partitions, uint32_t count,
 			       uint64_t timeline)
 {
-	struct ctl_ask *asks = ctl_heap_take(count, sizeof(*asks));
+	struct dp_ask *asks = ctl_heap_take(count, sizeof(*asks));
 	bool is_refused = false;
 	uint32_t ask_count = 0;
 
 	for (uint32_t i = 0; i < count; i++) {
-		struct ctl_ask *ask = &asks[ask_count];
+		struct dp_ask *ask = &asks[ask_count];
 
 		if (partitions[i].state != CTL_CLOSE_READY ||
 		    !ctl_member_view_address(cluster, partitions[i].group, partitions[i].node, ask))

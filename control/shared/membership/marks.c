@@ -9,15 +9,9 @@
 
 #define TIMEOUT_NS 2000000000u
 
-static void take_answer(struct ctl_ask *ask, const struct ctl_answer *answer)
-{
-	(void)answer;
-	ask->done = true;
-}
-
 void ctl_marks_deliver(const struct ctl_cluster *cluster, uint64_t timeline, const json_t *marks)
 {
-	struct ctl_ask *asks = ctl_heap_take(json_array_size(marks) + 1, sizeof(*asks));
+	struct dp_ask *asks = ctl_heap_take(json_array_size(marks) + 1, sizeof(*asks));
 	size_t count = 0;
 
 	for (size_t i = 0; i < json_array_size(marks); i++) {
@@ -37,6 +31,6 @@ void ctl_marks_deliver(const struct ctl_cluster *cluster, uint64_t timeline, con
 			.timeline = timeline,
 			.chain = chain != NULL ? strtoull(chain, NULL, 16) : 0};
 	}
-	(void)!ctl_query(cluster->name, asks, count, TIMEOUT_NS, take_answer);
+	(void)!ctl_query(cluster->name, asks, count, TIMEOUT_NS, NULL);
 	free(asks);
 }

@@ -9,7 +9,7 @@
 
 #define HOPS_MAX 3 /* from one that is said to lead to the next */
 
-static void take_reply(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_reply(struct dp_ask *ask, const struct dp_answer *answer)
 {
 	struct wire_members_reply *reply = ask->context;
 
@@ -28,7 +28,7 @@ enum qr_error ctl_member_view_request(const struct ctl_cluster *cluster,
 	QR_ASSERT(view->leader != NULL);
 	to = view->leader->node;
 	for (unsigned hop = 0; hop < HOPS_MAX; hop++) {
-		struct ctl_ask ask;
+		struct dp_ask ask;
 
 		if (!ctl_member_view_address(cluster, view->group, to, &ask))
 			return QR_NOT_LEADER; /* a node that the configuration here lacks */

@@ -17,14 +17,14 @@ static bool is_wanted(const struct wire_partition *partition, const char *log, u
 }
 
 bool ctl_member_view_address(const struct ctl_cluster *cluster, qr_group group, qr_node node,
-			     struct ctl_ask *ret_ask)
+			     struct dp_ask *ret_ask)
 {
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		const struct wire_endpoint *endpoint = &cluster->members[i].endpoint;
 
 		if (endpoint->node != node || endpoint->cores == 0)
 			continue;
-		*ret_ask = (struct ctl_ask){
+		*ret_ask = (struct dp_ask){
 			.ip = endpoint->ip,
 			.port = (uint16_t)(endpoint->port + group % endpoint->cores),
 			.node = node,

@@ -80,10 +80,10 @@ const struct wire_status_peer *ctl_member_view_peer(const struct ctl_member_view
 qr_index ctl_member_view_match(const struct ctl_cluster *cluster,
 			       const struct ctl_member_view *view, qr_node node);
 
-struct ctl_ask;
+struct dp_ask;
 /** An ask of a group's replica at a node; false: the node is not known. */
 bool ctl_member_view_address(const struct ctl_cluster *cluster, qr_group group, qr_node node,
-			     struct ctl_ask *ret_ask);
+			     struct dp_ask *ret_ask);
 
 /**
  * request.c: ask a group's leader for a change, and whoever that says leads instead.

@@ -13,7 +13,9 @@
 #include "consensus/base/error.h"
 #include "consensus/wire/client.h"
 #include "consensus/wire/groups.h"
+#include "consensus/wire/level.h"
 #include "consensus/wire/record.h"
+#include "consensus/wire/rows.h"
 #include "consensus/wire/transactions.h"
 
 #define DP_CLIENT_PRODUCERS_MAX 16384
@@ -212,11 +214,14 @@ struct dp_answer {
 	enum wire_type type; /* of the reply; RECORDS: `found` */
 	qr_node from;
 	bool is_deleted; /* with UNKNOWN_GROUP: a node has said that the log was deleted */
-	uint8_t disk;	 /* with a status: enum wire_disk */
+	struct wire_delays delays; /* with a status of rows, like `level` */
+	struct wire_level level;
 	union {
 		struct wire_description description;
 		struct wire_tail_reply tail;
 		struct wire_status_reply status;
+		struct wire_members_reply members;
+		struct wire_path_reply path;
 		struct dp_found found;
 		struct wire_cursor_reply cursor;
 		struct wire_assignment assignment;

@@ -95,6 +95,14 @@ void dp_udp_close(struct dp_udp *udp)
 
 /* ---- refusals ---- */
 
+static void report(struct dp_udp *udp, const struct dp_place *place, struct dp_rejection refusal)
+{
+	if (udp->on_refusal != NULL && refusal.why != QR_OK) {
+		udp->was_refused = true;
+		udp->on_refusal(udp, place, &refusal);
+	}
+}
+
 static void note_refusal(struct dp_udp *udp, const struct dp_place *closed, qr_ns now_ns)
 {
 	if (udp->access != NULL)
@@ -111,10 +119,13 @@ static void note_refusal(struct dp_udp *udp, const struct dp_place *closed, qr_n
 static void take_refusals(struct dp_udp *udp)
 {
 	struct dp_place closed = {0};
+	bool is_closed;
 
 	for (unsigned i = 0;
-	     i < QR_REFUSALS_MAX && qr_refusal_take(udp->fd, &closed.ip, &closed.port); i++) {
-		if (closed.port != 0)
+	     i < QR_REFUSALS_MAX && qr_refusal_take(udp->fd, &closed.ip, &closed.port, &is_closed);
+	     i++) {
+		report(udp, &closed, (struct dp_rejection){.why = QR_IO});
+		if (is_closed)
 			note_refusal(udp, &closed, dp_time_now());
 	}
 }
@@ -149,7 +160,17 @@ static void send_to_socket(struct dp_udp *udp, const struct dp_client_tx *tx, un
 				    .msg_iov = &spans[i],
 				    .msg_iovlen = 1}};
 	}
-	(void)qr_burst_send(&socket, messages, count);
+	if (udp->on_refusal == NULL)
+		(void)qr_burst_send(&socket, messages, count);
+	/* Direct questions leave one by one, so that errno concerns one address. */
+	for (unsigned i = 0; udp->on_refusal != NULL && i < count; i++) {
+		int cause = EAFNOSUPPORT;
+
+		if (messages[i].msg_hdr.msg_namelen != 0)
+			cause = qr_burst_send(&socket, &messages[i], 1) == 0 ? errno : 0;
+		if (cause == EADDRNOTAVAIL || cause == ENETUNREACH || cause == EAFNOSUPPORT)
+			report(udp, &tx[i].place, (struct dp_rejection){QR_IO, .send_errno = cause});
+	}
 	if (socket.has_failed)
 		take_refusals(udp);
 }
@@ -222,7 +243,7 @@ static void deliver(struct dp_udp *udp, struct qr_span datagram, const struct dp
 	const struct dp_client_stats *stats = dp_client_stats(udp->client);
 	uint64_t drops = stats->drops;
 
-	dp_client_receive(udp->client, datagram, now_ns);
+	report(udp, source, dp_client_receive(udp->client, datagram, now_ns));
 	dp_udp_note_answer(udp, source, stats->drops == drops);
 }
 
@@ -370,7 +391,7 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 	qr_ns until_ns = timeout_ns > UINT64_MAX - now_ns ? UINT64_MAX : now_ns + timeout_ns;
 	enum qr_error error = QR_OK;
 
-	udp->was_interrupted = false;
+	udp->was_interrupted = udp->was_refused = false;
 	dp_client_set_wall_clock(udp->client, dp_time_read(CLOCK_REALTIME), now_ns);
 	for (;;) {
 		qr_ns due_ns = dp_udp_deadline(udp);
@@ -383,7 +404,7 @@ enum qr_error dp_udp_turn(struct dp_udp *udp, qr_ns timeout_ns)
 		/* Answers come first, so that no timer repeats a request that has its answer. */
 		came = receive(udp, &error);
 		dp_udp_flush(udp);
-		if (error != QR_OK || came)
+		if (error != QR_OK || came || udp->was_refused)
 			return error;
 		/* A timer may have ended what the caller waits for: nothing else may ever come. */
 		if (timeout_ns == 0 || dp_time_now() >= (due_ns < until_ns ? due_ns : until_ns))

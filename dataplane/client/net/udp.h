@@ -29,6 +29,10 @@ struct dp_udp {
 	uint32_t datagram_max;
 	const sigset_t *sleep_mask; /* the signal mask during a sleep; NULL: the thread's */
 	bool was_interrupted;	    /* a signal handler ended the last turn's sleep */
+	/* For a client with direct questions; else NULL. A refusal ends the turn. */
+	void (*on_refusal)(struct dp_udp *udp, const struct dp_place *place,
+			   const struct dp_rejection *refusal);
+	bool was_refused;
 
 	/* udp_addresses.c */
 	struct dp_endpoints *endpoints; /* NULL: the seeds never change */

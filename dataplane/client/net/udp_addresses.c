@@ -130,6 +130,8 @@ struct dp_place dp_udp_destination(struct dp_udp *udp, const struct dp_client_tx
 {
 	struct dp_place to = {0};
 
+	if (tx->place.port != 0)
+		return tx->place;
 	if (udp->unanswered_ns == 0)
 		udp->unanswered_ns = now_ns;
 	if (tx->node == 0) {

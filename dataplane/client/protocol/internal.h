@@ -26,8 +26,6 @@ _Static_assert((DP_CHUNK_SLOTS & (DP_CHUNK_SLOTS - 1)) == 0, "slots are found by
 _Static_assert(DP_CHUNK_SLOTS > WIRE_WINDOW_CHUNKS, "a slot for each chunk of the window");
 /* Only STATUS gets the extra slots, so that questions to a dead node cannot hide its death. */
 #define DP_PENDING_MAX (DP_CLIENT_REQUESTS_MAX + WIRE_DESCRIPTION_NODES)
-_Static_assert(DP_CLIENT_FETCHERS_MAX + DP_PENDING_MAX <= 1 << DP_SLOT_BITS,
-	       "a slot fits the request's number");
 
 /** OPENING comes again after a pause, with a session that may have expired since. */
 enum dp_producer_state { DP_PRODUCER_OPENING, DP_PRODUCER_OPEN, DP_PRODUCER_ENDED };
@@ -219,13 +217,16 @@ struct dp_pending {
 	uint32_t refused; /* seeds, by bit: they are of another version or cluster */
 	bool searches;	  /* for a time: TAIL first, then READ */
 	bool campaigns;
-	qr_ns run_until_ns; /* of a campaign */
+	bool confirms_level;
+	struct dp_place place; /* of a direct question */
+	qr_ns run_until_ns;    /* of a campaign */
 	union {
 		struct wire_campaign campaign;
 		struct dp_search search;
 		struct wire_cursor cursor_request;
 		struct wire_heartbeat heartbeat;
 		struct wire_members members;
+		struct wire_path path;
 		struct wire_step step;
 		struct wire_undecided undecided;
 	};
@@ -262,7 +263,6 @@ struct dp_client {
 	uint32_t pending_end; /* no question from here on is used */
 	struct dp_scheduler scheduler;
 	struct dp_flows flows;
-	struct dp_pending pending[DP_PENDING_MAX];
 	struct wire_endpoint nodes[QR_NODE_MAX + 1];
 	qr_ns narrow_until_ns[QR_NODE_MAX + 1]; /* path_mtu.c */
 	qr_ns read_rto_floor_ns;		/* the least time that a READ has for its answer */
@@ -279,6 +279,8 @@ struct dp_client {
 	/* decoded messages: too large for every stack */
 	struct wire_chunk_reply chunk_reply;
 	struct dp_answer answer;
+
+	struct dp_pending pending[]; /* DP_PENDING_MAX, or config.direct_max */
 };
 
 /** One call of poll: the caller's buffers, and how many are filled. */

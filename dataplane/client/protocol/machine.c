@@ -26,8 +26,11 @@ struct dp_client_config dp_client_config_default(void)
 struct dp_client *dp_client_create(struct qr_arena *arena, const struct dp_client_config *config,
 				   qr_ns now_ns)
 {
-	struct dp_client *client = qr_arena_take(arena, sizeof(*client), 64);
+	size_t pending_count = config->direct_max != 0 ? config->direct_max : DP_PENDING_MAX;
+	struct dp_client *client = qr_arena_take(
+		arena, sizeof(*client) + pending_count * sizeof(*client->pending), 64);
 
+	QR_ASSERT(DP_CLIENT_FETCHERS_MAX + pending_count <= 1 << DP_SLOT_BITS);
 	QR_ASSERT(config->datagram_max >= WIRE_DATAGRAM_MIN);
 	QR_ASSERT(config->datagram_max <= WIRE_DATAGRAM_MAX);
 	QR_ASSERT(config->seed_count <= DP_CLIENT_SEEDS_MAX);
@@ -281,6 +284,7 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 	case WIRE_STEP_REPLY:
 	case WIRE_UNDECIDED_REPLY:
 	case WIRE_MEMBERS_REPLY:
+	case WIRE_PATH_REPLY:
 		return dp_client_answered(client, from, message, rest);
 	case WIRE_RAFT:
 	case WIRE_FRAGMENT:
@@ -302,14 +306,13 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 	case WIRE_UNDECIDED:
 	case WIRE_PROBE:
 	case WIRE_PATH:
-	case WIRE_PATH_REPLY:
 		break;
 	}
 	return QR_MALFORMED;
 }
 
-/** To a question of this client, or a stray. */
-static void receive_refusal(struct dp_client *client, struct qr_span datagram,
+/** Returns false if the datagram refuses no question of this client. */
+static bool receive_refusal(struct dp_client *client, struct qr_span datagram,
 			    const struct dp_arrival *arrival, enum qr_error why)
 {
 	struct wire_header answer;
@@ -323,7 +326,9 @@ static void receive_refusal(struct dp_client *client, struct qr_span datagram,
 	} else if (wire_may_be_refusal(datagram, &answer) &&
 		   answer.incarnation == client->config.incarnation) {
 		dp_client_refused(client, answer.counter, why);
+		return true;
 	}
+	return arrival->is_shut;
 }
 
 static enum qr_error open_datagram(struct dp_client *client, struct qr_span datagram,
@@ -333,7 +338,7 @@ static enum qr_error open_datagram(struct dp_client *client, struct qr_span data
 
 	if (client->channels != NULL)
 		return dp_channels_open(client->channels, datagram, client->now_ns, ret_arrival);
-	ret_arrival->is_shut = false;
+	*ret_arrival = (struct dp_arrival){0};
 	error = wire_open(datagram, &ret_arrival->header, &ret_arrival->messages);
 	if (error == QR_OK && ret_arrival->header.cluster != client->config.cluster)
 		return QR_FOREIGN;
@@ -357,32 +362,40 @@ static bool receive_deletion(struct dp_client *client, const struct qr_reader *m
 	return true;
 }
 
-void dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns now_ns)
+static void receive_messages(struct dp_client *client, struct dp_arrival *arrival)
 {
 	struct wire_message message;
+	enum qr_error error;
+
+	if (receive_deletion(client, &arrival->messages))
+		return;
+	while ((error = wire_next(&arrival->messages, &message)) == QR_OK) {
+		if (receive_message(client, arrival->header.from, &message, &arrival->messages) !=
+		    QR_OK)
+			client->stats.drops++;
+	}
+	if (error != QR_AGAIN)
+		client->stats.drops++;
+}
+
+struct dp_rejection dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns now_ns)
+{
 	struct dp_arrival arrival;
 	enum qr_error error;
 
 	client->now_ns = now_ns;
 	client->stats.rx_datagrams++;
 	error = open_datagram(client, datagram, &arrival);
-	if (error == QR_AGAIN)
-		return;
-	if (error == QR_VERSION || error == QR_FOREIGN)
-		receive_refusal(client, datagram, &arrival, error);
-	if (error != QR_OK || arrival.header.from == 0 || arrival.header.to != 0) {
+	if (error == QR_OK && arrival.header.from != 0 && arrival.header.to == 0) {
+		receive_messages(client, &arrival);
+	} else if (error != QR_AGAIN) {
 		client->stats.drops++;
-		return;
 	}
-	if (receive_deletion(client, &arrival.messages))
-		return;
-	while ((error = wire_next(&arrival.messages, &message)) == QR_OK) {
-		if (receive_message(client, arrival.header.from, &message, &arrival.messages) !=
-		    QR_OK)
-			client->stats.drops++;
-	}
-	if (error != QR_AGAIN)
-		client->stats.drops++;
+	if (error == QR_DENIED || ((error == QR_VERSION || error == QR_FOREIGN) &&
+				   receive_refusal(client, datagram, &arrival, error)))
+		return (struct dp_rejection){error, arrival.header.from, arrival.hint,
+					   arrival.is_shut, 0};
+	return (struct dp_rejection){0};
 }
 
 static bool leave(struct dp_client *client, struct dp_leader_route *route, qr_node node,
@@ -453,7 +466,7 @@ void dp_client_turn_send(struct dp_client_turn *turn, struct qr_writer *writer, 
 	if (client->channels == NULL) {
 		tx->size_bytes = (uint32_t)wire_finish(writer, &header);
 	} else {
-		struct dp_place to = place_of(tx);
+		struct dp_place to = client->config.direct_max != 0 ? tx->place : place_of(tx);
 
 		tx->size_bytes = (uint32_t)dp_channels_finish(client->channels, &to, writer,
 							      &header, turn->now_ns);
@@ -476,6 +489,7 @@ static void poll_channels(struct dp_client_turn *turn)
 			(uint32_t)dp_channels_next(client->channels, turn->now_ns, tx->data, &to);
 		if (tx->size_bytes == 0)
 			return;
+		tx->place = client->config.direct_max != 0 ? to : (struct dp_place){0};
 		tx->node = (qr_node)qr_ip_v4(to.ip);
 		tx->core = tx->node != 0 ? (uint8_t)to.port : 0;
 		tx->seed = tx->node != 0 ? 0 : to.port;

@@ -25,8 +25,9 @@
 #define DP_CLIENT_PROTOCOL_MACHINE_H
 
 #include "dataplane/client/internal/protocol.h"
+#include "dataplane/client/protocol/channels.h"
 
-struct dp_channels;
+struct dp_ask;
 
 struct dp_client_config {
 	uint64_t cluster;	 /* wire_cluster_id */
@@ -35,8 +36,9 @@ struct dp_client_config {
 				     simulator's */
 	uint32_t datagram_max;	 /* bytes, WIRE_DATAGRAM_MIN..WIRE_DATAGRAM_MAX; a node may take
 				     less, and says so */
-	uint32_t seed_count;	 /* addresses to ask before any node is known */
-	qr_ns retransmit_min_ns; /* floor of the timer that follows the round trip */
+	uint32_t seed_count;	  /* addresses to ask before any node is known */
+	uint32_t direct_max;	  /* not 0: the client has only direct questions, up to so many */
+	qr_ns retransmit_min_ns;  /* floor of the timer that follows the round trip */
 	qr_ns retransmit_max_ns;
 	qr_ns backoff_min_ns; /* between asking replicas that know no leader */
 	qr_ns backoff_max_ns;
@@ -67,7 +69,8 @@ struct dp_client_tx {
 	qr_node node;		 /* to this node's core `core`; 0: to seed number `seed` */
 	uint8_t core;
 	uint32_t seed;
-	void *handle; /* the caller's own */
+	struct dp_place place; /* of a client with direct questions; it replaces those three */
+	void *handle;	       /* the caller's own */
 };
 
 /** NULL when the arena only measures. */
@@ -89,8 +92,24 @@ uint64_t dp_client_stale_hints(const struct dp_client *client);
 /** Wall clock for the informative time of chunks; 0 until set. */
 void dp_client_set_wall_clock(struct dp_client *client, uint64_t time_ns, qr_ns now_ns);
 
+/** Why a node, or the way to it, has refused a datagram. */
+struct dp_rejection {
+	enum qr_error why; /* FOREIGN, VERSION or DENIED; IO: by a kernel; OK: it is no refusal */
+	qr_node node;
+	enum dp_hint hint; /* as in struct dp_arrival, like `is_shut` */
+	bool is_shut;
+	int send_errno; /* not 0: this machine's kernel has refused */
+};
+
+/**
+ * Ask one address. The question is repeated until it is answered or cancelled; its context is
+ * `ask`. Errors: QR_AGAIN  too many are under way.
+ */
+QR_MUST_USE enum qr_error dp_client_ask_direct(struct dp_client *client, struct dp_ask *ask,
+					       dp_answer_fn on_answer);
 /** Take a datagram; borrowed until return. Whatever is wrong with it is counted, never fatal. */
-void dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns now_ns);
+struct dp_rejection dp_client_receive(struct dp_client *client, struct qr_span datagram,
+				    qr_ns now_ns);
 /**
  * A hint that nobody listens at this core of a node: who waits for it asks another replica at once.
  * It may be false.

@@ -1,10 +1,11 @@
 /*
  * Single questions, which are repeated until they are answered or out of time. DESCRIBE goes to any
  * seed or known node, STATUS and UNDECIDED to one core of one node, and the others to a leader.
- * A search for a time (time_search.c) is a question, too.
+ * A direct question goes to one address, and takes whatever answer comes from there. A search for a
+ * time (time_search.c) is a question, too.
  */
 #include "consensus/wire/history.h"
-#include "consensus/wire/rows.h"
+#include "dataplane/client/internal/asker.h"
 #include "dataplane/client/protocol/internal.h"
 
 #define REFUSED_NS 1000000000u /* when a seed has refused, the others have so long */
@@ -14,12 +15,15 @@
 static struct dp_pending *start(struct dp_client *client, enum wire_type type,
 				const struct dp_question *question)
 {
-	bool is_groupless = type == WIRE_DESCRIBE || type == WIRE_STATUS || type == WIRE_UNDECIDED;
+	bool is_groupless = type == WIRE_DESCRIBE || type == WIRE_STATUS ||
+			    type == WIRE_UNDECIDED || client->config.direct_max != 0;
 	uint32_t slot_count = type == WIRE_STATUS ? DP_PENDING_MAX : DP_CLIENT_REQUESTS_MAX;
 	struct dp_pending *pending = NULL;
 	uint32_t slot;
 
 	QR_ASSERT(question->on_answer != NULL && question->timeout_ns != 0);
+	if (client->config.direct_max != 0)
+		slot_count = client->config.direct_max;
 	for (slot = 0; slot < slot_count; slot++) {
 		pending = &client->pending[slot];
 		if (!pending->used)
@@ -172,6 +176,32 @@ enum qr_error dp_client_ask_undecided(struct dp_client *client, const struct dp_
 	return QR_OK;
 }
 
+enum qr_error dp_client_ask_direct(struct dp_client *client, struct dp_ask *ask,
+				   dp_answer_fn on_answer)
+{
+	const struct dp_question question = {.group = ask->group,
+					     .node = ask->node,
+					     .first = ask->first,
+					     .timeout_ns = DP_NEVER / 2,
+					     .on_answer = on_answer,
+					     .context = ask};
+	struct dp_pending *pending = start(client, ask->type, &question);
+
+	QR_ASSERT(client->config.direct_max != 0);
+	if (pending == NULL)
+		return QR_AGAIN;
+	pending->place = (struct dp_place){ask->ip, ask->port};
+	pending->confirms_level = ask->confirms_level;
+	if (ask->type == WIRE_PATH) {
+		pending->path = ask->path;
+		pending->path.request = pending->request;
+	} else {
+		pending->members = ask->members;
+		pending->members.request = pending->request;
+	}
+	return QR_OK;
+}
+
 void dp_client_cancel(struct dp_client *client, const void *context)
 {
 	for (uint32_t slot = 0; slot < client->pending_end; slot++) {
@@ -196,7 +226,7 @@ void dp_client_refresh_nodes(struct dp_client *client, qr_node node)
 					     .on_answer = on_nodes_refreshed,
 					     .context = client};
 
-	if (!client->is_refreshing_nodes)
+	if (!client->is_refreshing_nodes && client->config.direct_max == 0)
 		client->is_refreshing_nodes = start(client, WIRE_DESCRIBE, &question) != NULL;
 }
 
@@ -242,6 +272,11 @@ static void put(struct qr_writer *writer, const struct dp_pending *pending)
 		wire_put_describe(writer, &describe);
 	} else if (pending->type == WIRE_STATUS) {
 		wire_put_status(writer, &status);
+		if (pending->confirms_level)
+			wire_put_level(writer, &(struct wire_level){WIRE_LEVEL_NEWEST,
+								    WIRE_LEVEL_NEWEST, 0});
+	} else if (pending->type == WIRE_PATH) {
+		wire_put_path(writer, &pending->path);
 	} else if (pending->type == WIRE_READ) {
 		dp_search_put(writer, pending);
 	} else if (pending->type == WIRE_CURSOR) {
@@ -270,9 +305,10 @@ static void ask(struct dp_pending *pending, struct dp_client_turn *turn)
 	uint32_t seed = 0;
 	struct qr_writer writer;
 
-	if (pending->type == WIRE_DESCRIBE && !choose(turn->client, pending, &node, &seed))
-		return;
-	if (pending->type == WIRE_STATUS || pending->type == WIRE_UNDECIDED) {
+	if (pending->type == WIRE_DESCRIBE && pending->place.port == 0) {
+		if (!choose(turn->client, pending, &node, &seed))
+			return;
+	} else if (pending->route.is_groupless) {
 		node = pending->question.node;
 		core = pending->question.core;
 	}
@@ -284,6 +320,7 @@ static void ask(struct dp_pending *pending, struct dp_client_turn *turn)
 	writer = dp_client_turn_begin(turn);
 	put(&writer, pending);
 	turn->tx[turn->count].seed = seed;
+	turn->tx[turn->count].place = pending->place;
 	dp_client_turn_send(turn, &writer, node, core);
 	pending->seed = node == 0 ? seed : DP_CLIENT_SEEDS_MAX;
 	pending->counter = turn->client->counter;
@@ -338,7 +375,7 @@ qr_ns dp_pending_deadline(const struct dp_pending *pending)
 
 void dp_client_refused(struct dp_client *client, uint64_t counter, enum qr_error why)
 {
-	for (uint32_t slot = 0; slot < DP_PENDING_MAX; slot++) {
+	for (uint32_t slot = 0; slot < client->pending_end; slot++) {
 		struct dp_pending *pending = &client->pending[slot];
 
 		if (!pending->used || pending->type != WIRE_DESCRIBE ||
@@ -363,7 +400,7 @@ struct dp_pending *dp_pending_find(struct dp_client *client, enum wire_type type
 	uint32_t slot = (uint32_t)(request & DP_SLOT_MASK) - DP_CLIENT_FETCHERS_MAX;
 	struct dp_pending *pending;
 
-	if (slot >= DP_PENDING_MAX)
+	if (slot >= client->pending_end)
 		return NULL;
 	pending = &client->pending[slot];
 	return pending->used && pending->type == type && pending->request == request ? pending
@@ -508,8 +545,9 @@ static enum qr_error receive_status(struct dp_client *client, const struct wire_
 	if (error != QR_OK)
 		return error;
 	wire_next_history(rest, status);
-	client->answer.disk = wire_next_delays(rest).disk;
-	rest->at = rest->end; /* A LEVEL may follow, which only the control plane reads. */
+	client->answer.delays = wire_next_delays(rest);
+	if (wire_next_level(rest, &client->answer.level) != QR_OK)
+		return QR_MALFORMED;
 	pending = dp_pending_find(client, WIRE_STATUS, status->request);
 	if (pending == NULL || pending->question.node != status->node)
 		return QR_STALE;
@@ -540,37 +578,35 @@ static enum qr_error receive_step(struct dp_client *client, qr_node from,
 	return QR_OK;
 }
 
-static enum qr_error receive_undecided(struct dp_client *client, const struct wire_message *message)
+static enum qr_error end_if_asked(struct dp_client *client, enum wire_type type, uint64_t request)
 {
-	enum qr_error error = wire_get_undecided_reply(message, &client->answer.undecided);
-	struct dp_pending *pending;
+	struct dp_pending *pending = dp_pending_find(client, type, request);
 
-	if (error != QR_OK)
-		return error;
-	pending = dp_pending_find(client, WIRE_UNDECIDED, client->answer.undecided.request);
 	if (pending == NULL)
 		return QR_STALE;
 	dp_pending_end(client, pending, QR_OK);
 	return QR_OK;
 }
 
-static enum qr_error receive_trim(struct dp_client *client, qr_node from,
-				  const struct wire_message *message)
+static enum qr_error receive_members(struct dp_client *client, qr_node from,
+				     const struct wire_message *message)
 {
-	struct wire_members_reply reply;
-	enum qr_error error = wire_get_members_reply(message, &reply);
+	struct wire_members_reply *reply = &client->answer.members;
+	enum qr_error error = wire_get_members_reply(message, reply);
 	struct dp_pending *pending;
 
 	if (error != QR_OK)
 		return error;
-	pending = dp_pending_find(client, WIRE_MEMBERS, reply.request);
+	if (client->config.direct_max != 0)
+		return end_if_asked(client, WIRE_MEMBERS, reply->request);
+	pending = dp_pending_find(client, WIRE_MEMBERS, reply->request);
 	if (pending == NULL || pending->question.group != message->group)
 		return QR_STALE;
-	if (reply.status != QR_OK && reply.status != QR_DENIED && reply.status != QR_LOCKED &&
-	    reply.status != QR_OUT_OF_RANGE && reply.status != QR_UNSUPPORTED &&
-	    reply.status != QR_CONFIG)
-		return ask_again(client, pending, from, reply.status, reply.leader);
-	dp_pending_end(client, pending, reply.status);
+	if (reply->status != QR_OK && reply->status != QR_DENIED && reply->status != QR_LOCKED &&
+	    reply->status != QR_OUT_OF_RANGE && reply->status != QR_UNSUPPORTED &&
+	    reply->status != QR_CONFIG)
+		return ask_again(client, pending, from, reply->status, reply->leader);
+	dp_pending_end(client, pending, reply->status);
 	return QR_OK;
 }
 
@@ -585,9 +621,18 @@ enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
 		return receive_status(client, message, rest);
 	if (message->type == WIRE_STEP_REPLY)
 		return receive_step(client, from, message);
-	if (message->type == WIRE_UNDECIDED_REPLY)
-		return receive_undecided(client, message);
 	if (message->type == WIRE_MEMBERS_REPLY)
-		return receive_trim(client, from, message);
+		return receive_members(client, from, message);
+	if (message->type == WIRE_UNDECIDED_REPLY) {
+		return wire_get_undecided_reply(message, &client->answer.undecided) == QR_OK
+			       ? end_if_asked(client, WIRE_UNDECIDED,
+					      client->answer.undecided.request)
+			       : QR_MALFORMED;
+	}
+	if (message->type == WIRE_PATH_REPLY) {
+		return wire_get_path_reply(message, &client->answer.path) == QR_OK
+			       ? end_if_asked(client, WIRE_PATH, client->answer.path.request)
+			       : QR_MALFORMED;
+	}
 	return receive_group_reply(client, from, message);
 }

@@ -108,9 +108,9 @@ static void another_cluster_does_not_answer(void **state)
 	ctl_cluster_destroy(cluster);
 }
 
-static void take_tail(struct ctl_ask *ask, const struct ctl_answer *answer)
+static void take_members(struct dp_ask *ask, const struct dp_answer *answer)
 {
-	assert_int_equal(answer->type, WIRE_TAIL);
+	assert_int_equal(answer->type, WIRE_MEMBERS_REPLY);
 	ask->done = true;
 }
 
@@ -209,20 +209,20 @@ static void end_to_catch(struct caught *caught)
 static void expect_cause(uint8_t version, enum qr_error error, const char *cause)
 {
 	struct stranger stranger;
-	struct ctl_ask asks[3];
+	struct dp_ask asks[3];
 	struct caught caught;
 	qr_ns begun = ctl_clock_now();
 	const char *found;
 
 	start_stranger(&stranger, version);
 	for (size_t i = 0; i < 3; i++) {
-		asks[i] = (struct ctl_ask){.ip = qr_ip_of_v4(INADDR_LOOPBACK),
-					   .port = stranger.port,
-					   .type = WIRE_TAIL,
-					   .group = 1};
+		asks[i] = (struct dp_ask){.ip = qr_ip_of_v4(INADDR_LOOPBACK),
+					  .port = stranger.port,
+					  .type = WIRE_MEMBERS,
+					  .group = 1};
 	}
 	begin_to_catch(&caught);
-	assert_int_equal(ctl_query("demo", asks, 3, 60 * SECOND, take_tail), QR_OK);
+	assert_int_equal(ctl_query("demo", asks, 3, 60 * SECOND, take_members), QR_OK);
 	end_to_catch(&caught);
 	stop_stranger(&stranger);
 	assert_true(ctl_clock_now() - begun < 30 * SECOND);
@@ -360,20 +360,42 @@ static void who_answers_first_need_not_know_all_logs(void **state)
 /* More than fit the buffers of a socket. */
 static void many_questions_are_all_answered(void **state)
 {
-	static struct ctl_ask asks[3000];
+	static struct dp_ask asks[3000];
 
 	(void)state;
 	fake_node_start(&fake, 0);
 	for (size_t i = 0; i < 3000; i++) {
-		asks[i] = (struct ctl_ask){.ip = qr_ip_of_v4(INADDR_LOOPBACK),
-					   .port = fake.port,
-					   .node = 1,
-					   .type = WIRE_TAIL,
-					   .group = 1};
+		asks[i] = (struct dp_ask){.ip = qr_ip_of_v4(INADDR_LOOPBACK),
+					  .port = fake.port,
+					  .node = 1,
+					  .type = WIRE_MEMBERS,
+					  .group = 1};
 	}
-	assert_int_equal(ctl_query("demo", asks, 3000, 20 * SECOND, take_tail), QR_OK);
+	assert_int_equal(ctl_query("demo", asks, 3000, 20 * SECOND, take_members), QR_OK);
 	for (size_t i = 0; i < 3000; i++)
 		assert_true(asks[i].done);
+	fake_node_stop(&fake);
+}
+
+/* The library's usual 128 questions would all be waiting for the silent node. */
+static void a_silent_node_does_not_hide_the_others(void **state)
+{
+	static struct fake_node silent;
+	static struct dp_ask asks[300];
+
+	(void)state;
+	fake_node_start(&fake, 0);
+	fake_node_start(&silent, UINT32_MAX);
+	for (size_t i = 0; i < 300; i++) {
+		asks[i] = (struct dp_ask){.ip = qr_ip_of_v4(INADDR_LOOPBACK),
+					  .port = i < 299 ? silent.port : fake.port,
+					  .node = 1,
+					  .type = WIRE_STATUS};
+	}
+	assert_int_equal(ctl_query("demo", asks, 300, 2 * SECOND, NULL), QR_OK);
+	for (size_t i = 0; i < 300; i++)
+		assert_int_equal(asks[i].done, i == 299);
+	fake_node_stop(&silent);
 	fake_node_stop(&fake);
 }
 
@@ -390,6 +412,7 @@ int main(void)
 		cmocka_unit_test(the_newest_description_counts),
 		cmocka_unit_test(a_closed_port_is_refused_at_once),
 		cmocka_unit_test(who_answers_first_need_not_know_all_logs),
+		cmocka_unit_test(a_silent_node_does_not_hide_the_others),
 		cmocka_unit_test(many_questions_are_all_answered),
 	};
 
