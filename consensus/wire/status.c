@@ -191,18 +191,8 @@ static void get_groups(struct qr_reader *reader, struct wire_status_reply *ret_r
 static void put_counters(struct qr_writer *writer, const struct wire_status_reply *reply)
 {
 	qr_write_u64(writer, reply->uptime_ns);
-	qr_write_u64(writer, reply->rx_datagrams);
-	qr_write_u64(writer, reply->tx_datagrams);
-	qr_write_u64(writer, reply->rx_bytes);
-	qr_write_u64(writer, reply->tx_bytes);
-	qr_write_u64(writer, reply->acked_records);
-	qr_write_u64(writer, reply->busy_replies);
-	qr_write_u64(writer, reply->polls);
-	qr_write_u64(writer, reply->polls_empty);
-	qr_write_u64(writer, reply->retransmits);
-	qr_write_u64(writer, reply->damaged_entries);
-	qr_write_u64(writer, reply->repaired_entries);
-	qr_write_u64(writer, reply->scrubbed_bytes);
+#define PUT(name) qr_write_u64(writer, reply->name);
+	WIRE_COUNTERS(PUT)
 	for (unsigned i = 0; i < WIRE_DROPS; i++)
 		qr_write_u64(writer, reply->drops[i]);
 	for (unsigned i = 0; i < WIRE_STAGES; i++) {
@@ -215,18 +205,8 @@ static void put_counters(struct qr_writer *writer, const struct wire_status_repl
 static void get_counters(struct qr_reader *reader, struct wire_status_reply *ret_reply)
 {
 	ret_reply->uptime_ns = qr_read_u64(reader);
-	ret_reply->rx_datagrams = qr_read_u64(reader);
-	ret_reply->tx_datagrams = qr_read_u64(reader);
-	ret_reply->rx_bytes = qr_read_u64(reader);
-	ret_reply->tx_bytes = qr_read_u64(reader);
-	ret_reply->acked_records = qr_read_u64(reader);
-	ret_reply->busy_replies = qr_read_u64(reader);
-	ret_reply->polls = qr_read_u64(reader);
-	ret_reply->polls_empty = qr_read_u64(reader);
-	ret_reply->retransmits = qr_read_u64(reader);
-	ret_reply->damaged_entries = qr_read_u64(reader);
-	ret_reply->repaired_entries = qr_read_u64(reader);
-	ret_reply->scrubbed_bytes = qr_read_u64(reader);
+#define GET(name) ret_reply->name = qr_read_u64(reader);
+	WIRE_COUNTERS(GET)
 	for (unsigned i = 0; i < WIRE_DROPS; i++)
 		ret_reply->drops[i] = qr_read_u64(reader);
 	for (unsigned i = 0; i < WIRE_STAGES; i++) {

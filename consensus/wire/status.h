@@ -75,6 +75,21 @@ struct wire_status_group {
 	struct wire_status_peer peers[WIRE_STATUS_PEERS];
 };
 
+/* A reply's counters, in their order. Damaged entries were lost on disk, and peers repair them. */
+#define WIRE_COUNTERS(X)                                                                           \
+	X(rx_datagrams)                                                                            \
+	X(tx_datagrams)                                                                            \
+	X(rx_bytes)                                                                                \
+	X(tx_bytes)                                                                                \
+	X(acked_records)                                                                           \
+	X(busy_replies)                                                                            \
+	X(polls)                                                                                   \
+	X(polls_empty)                                                                             \
+	X(retransmits)                                                                             \
+	X(damaged_entries)                                                                         \
+	X(repaired_entries)                                                                        \
+	X(scrubbed_bytes)
+
 /** Unsupported releases also send the forms in between. `rows` then has the undecoded rest. */
 enum wire_status_form {
 	WIRE_FORM_COUNTERS = 0, /* with `groups` */
@@ -88,18 +103,8 @@ struct wire_status_reply {
 	uint8_t cores;
 	uint8_t direct_io; /* 0: buffered, shown in every banner */
 	uint64_t uptime_ns;
-	uint64_t rx_datagrams;
-	uint64_t tx_datagrams;
-	uint64_t rx_bytes;
-	uint64_t tx_bytes;
-	uint64_t acked_records;
-	uint64_t busy_replies;
-	uint64_t polls;
-	uint64_t polls_empty;
-	uint64_t retransmits;
-	uint64_t damaged_entries;  /* that its disk had lost, */
-	uint64_t repaired_entries; /* and that came back from a peer */
-	uint64_t scrubbed_bytes;
+#define WIRE_COUNTER_FIELD(name) uint64_t name;
+	WIRE_COUNTERS(WIRE_COUNTER_FIELD)
 	uint64_t drops[WIRE_DROPS];
 	struct {
 		uint64_t count; /* since the start; the times are of the last seconds */

@@ -9,6 +9,7 @@
 
 #include "dataplane/client/internal/asker.h"
 #include "dataplane/client/internal/client.h"
+#include "dataplane/client/internal/credentials.h"
 #include "storage/format/policy.h"
 
 #include <fcntl.h>

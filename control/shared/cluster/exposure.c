@@ -1,7 +1,4 @@
-/*
- * Judging what nodes say of their mode, their keys and their daemons' certificates. A node of an
- * earlier version says nothing, and is open.
- */
+/* Judges what nodes say of their mode, their keys and their daemons' certificates. */
 #include "control/shared/cluster/exposure.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/units.h"
@@ -122,7 +119,7 @@ static void find_expiring_certificates(const struct ctl_cluster *cluster,
 			continue;
 		ctl_findings_add(findings,
 				 "CERTIFICATE %s: that of node %u's control daemon %s; renew its "
-				 "files, which a daemon before 0.5.0 reads only after SIGHUP",
+				 "files",
 				 now_s > expiry_s ? "EXPIRED" : "EXPIRES", member->endpoint.node,
 				 ctl_units_expiry(expiry_s, now_s).text);
 	}

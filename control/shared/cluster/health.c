@@ -747,7 +747,7 @@ char *ctl_health_compaction_cause(enum qr_error error, qr_offset obstacle)
 	if (error == QR_NO_SPACE)
 		step = "free space for one more copy of the live data";
 	if (error == QR_UNSUPPORTED)
-		step = "upgrade and start all nodes of the log";
+		step = "start all nodes of the log";
 	return ctl_heap_print("%s; %s", qr_error_text(error), step);
 }
 

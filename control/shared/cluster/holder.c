@@ -20,8 +20,6 @@ int ctl_holder_find(struct quorate_client *client, const char *log, json_t **ret
 	do {
 		error = quorate_election_observe(election, -1, &holder);
 	} while (error == QUORATE_INTERRUPTED);
-	if (error == QUORATE_UNSUPPORTED) /* an old leader renews no lease */
-		error = QUORATE_OK;
 	if (error == QUORATE_OK)
 		*ret_holder = holder.epoch != 0 ? CTL_OBJECT(HOLDER) : json_null();
 	quorate_election_close(election);

@@ -39,18 +39,8 @@ static json_t *core_object(const struct wire_status_reply *status)
 	}
 	ctl_json_set(core, "core", ctl_json_whole(status->core));
 	ctl_json_set(core, "uptime_s", json_real((double)status->uptime_ns / 1e9));
-	ctl_json_set(core, "rx_datagrams", ctl_json_whole(status->rx_datagrams));
-	ctl_json_set(core, "tx_datagrams", ctl_json_whole(status->tx_datagrams));
-	ctl_json_set(core, "rx_bytes", ctl_json_whole(status->rx_bytes));
-	ctl_json_set(core, "tx_bytes", ctl_json_whole(status->tx_bytes));
-	ctl_json_set(core, "acked_records", ctl_json_whole(status->acked_records));
-	ctl_json_set(core, "busy_replies", ctl_json_whole(status->busy_replies));
-	ctl_json_set(core, "polls", ctl_json_whole(status->polls));
-	ctl_json_set(core, "polls_empty", ctl_json_whole(status->polls_empty));
-	ctl_json_set(core, "retransmits", ctl_json_whole(status->retransmits));
-	ctl_json_set(core, "damaged_entries", ctl_json_whole(status->damaged_entries));
-	ctl_json_set(core, "repaired_entries", ctl_json_whole(status->repaired_entries));
-	ctl_json_set(core, "scrubbed_bytes", ctl_json_whole(status->scrubbed_bytes));
+#define SET_COUNTER(name) ctl_json_set(core, #name, ctl_json_whole(status->name));
+	WIRE_COUNTERS(SET_COUNTER)
 	ctl_json_set(core, "drops", drops);
 	ctl_json_set(core, "stages_us", stages_object(status));
 	return core;

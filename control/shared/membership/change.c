@@ -15,7 +15,6 @@
 #include <string.h>
 
 #define REQUEST_TIMEOUT 500000000ull
-#define STALLED_NS 2000000000ull
 
 /* ---- the groups ---- */
 
@@ -104,15 +103,6 @@ static char *lacking(const struct ctl_member_changes *change, const struct ctl_m
 	return text;
 }
 
-static char *too_old(const struct ctl_member_changes *change, qr_nodes nodes)
-{
-	return ctl_member_report_say(
-		nodes,
-		"[node|one of nodes] %s runs a release that is too old for the format of log '%s': "
-		"upgrade it, and repeat the command",
-		ctl_units_nodes(nodes).text, change->order->log);
-}
-
 static void take_answer(struct ctl_member_changes *change, struct ctl_member_work *work,
 			const struct ctl_member_step *step, enum qr_error status, qr_node from)
 {
@@ -132,7 +122,12 @@ static void take_answer(struct ctl_member_changes *change, struct ctl_member_wor
 				    from, ctl_units_nodes(step->target.voters).text,
 				    change->order->log));
 	} else if (status == QR_UNSUPPORTED) {
-		fail(change, work, too_old(change, step->nodes));
+		fail(change, work,
+		     ctl_member_report_say(step->nodes,
+					   "[node|one of nodes] %s runs a release that "
+					   "is too old for this log: upgrade it, and "
+					   "repeat the command",
+					   ctl_units_nodes(step->nodes).text));
 	} else if (status == QR_STALE) {
 		ctl_heap_set(&work->cause, "its members keep changing: check whether another "
 					   "operator is changing them");
@@ -228,25 +223,6 @@ static char *stalled(const struct ctl_member_changes *change, const struct ctl_m
 	return all;
 }
 
-/*
- * A leader may learn a node's release only once that node is a learner. The leader then refuses
- * even a request that changes nothing.
- */
-static bool has_old_learner(const struct ctl_member_changes *change,
-			    const struct ctl_member_view *view)
-{
-	const struct wire_members same = {
-		.op = WIRE_MEMBERS_CHANGE,
-		.known = view->members.index,
-		.voters = view->members.configuration.voters,
-		.learners = view->members.configuration.learners,
-	};
-	qr_node from;
-
-	return ctl_member_view_request(change->cluster, view, &same, REQUEST_TIMEOUT, &from) ==
-	       QR_UNSUPPORTED;
-}
-
 static void fill(struct ctl_member_changes *change, struct ctl_member_work *work,
 		 const struct ctl_member_view *view, const struct ctl_member_step *step, qr_ns now)
 {
@@ -277,10 +253,6 @@ static void fill(struct ctl_member_changes *change, struct ctl_member_work *work
 	work->match = look.match;
 	if (ready) {
 		request(change, work, view, step);
-		return;
-	}
-	if (now - work->progress >= STALLED_NS && has_old_learner(change, view)) {
-		fail(change, work, too_old(change, view->members.configuration.learners));
 		return;
 	}
 	change->filling = true;

@@ -5,10 +5,10 @@
 #ifndef DP_CLIENT_INTERNAL_ASKER_H
 #define DP_CLIENT_INTERNAL_ASKER_H
 
-#include "dataplane/client/internal/credentials.h"
 #include "dataplane/client/internal/protocol.h"
 
 struct dp_asker;
+struct dp_identity;
 
 struct dp_ask {
 	struct qr_ip ip;

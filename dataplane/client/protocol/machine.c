@@ -378,7 +378,8 @@ static void receive_messages(struct dp_client *client, struct dp_arrival *arriva
 		client->stats.drops++;
 }
 
-struct dp_rejection dp_client_receive(struct dp_client *client, struct qr_span datagram, qr_ns now_ns)
+struct dp_rejection dp_client_receive(struct dp_client *client, struct qr_span datagram,
+				      qr_ns now_ns)
 {
 	struct dp_arrival arrival;
 	enum qr_error error;
@@ -394,7 +395,7 @@ struct dp_rejection dp_client_receive(struct dp_client *client, struct qr_span d
 	if (error == QR_DENIED || ((error == QR_VERSION || error == QR_FOREIGN) &&
 				   receive_refusal(client, datagram, &arrival, error)))
 		return (struct dp_rejection){error, arrival.header.from, arrival.hint,
-					   arrival.is_shut, 0};
+					     arrival.is_shut, 0};
 	return (struct dp_rejection){0};
 }
 

@@ -36,9 +36,9 @@ struct dp_client_config {
 				     simulator's */
 	uint32_t datagram_max;	 /* bytes, WIRE_DATAGRAM_MIN..WIRE_DATAGRAM_MAX; a node may take
 				     less, and says so */
-	uint32_t seed_count;	  /* addresses to ask before any node is known */
-	uint32_t direct_max;	  /* not 0: the client has only direct questions, up to so many */
-	qr_ns retransmit_min_ns;  /* floor of the timer that follows the round trip */
+	uint32_t seed_count;	 /* addresses to ask before any node is known */
+	uint32_t direct_max;	 /* not 0: the client has only direct questions, up to so many */
+	qr_ns retransmit_min_ns; /* floor of the timer that follows the round trip */
 	qr_ns retransmit_max_ns;
 	qr_ns backoff_min_ns; /* between asking replicas that know no leader */
 	qr_ns backoff_max_ns;
@@ -109,7 +109,7 @@ QR_MUST_USE enum qr_error dp_client_ask_direct(struct dp_client *client, struct 
 					       dp_answer_fn on_answer);
 /** Take a datagram; borrowed until return. Whatever is wrong with it is counted, never fatal. */
 struct dp_rejection dp_client_receive(struct dp_client *client, struct qr_span datagram,
-				    qr_ns now_ns);
+				      qr_ns now_ns);
 /**
  * A hint that nobody listens at this core of a node: who waits for it asks another replica at once.
  * It may be false.

@@ -383,18 +383,8 @@ static void fill_counters(const struct dp_core *core, struct wire_status_reply *
 	const struct dp_stats *stats = &core->stats;
 
 	ret_reply->uptime_ns = core->now_ns - core->started_ns;
-	ret_reply->rx_datagrams = stats->rx_datagrams;
-	ret_reply->tx_datagrams = stats->tx_datagrams;
-	ret_reply->rx_bytes = stats->rx_bytes;
-	ret_reply->tx_bytes = stats->tx_bytes;
-	ret_reply->acked_records = stats->acked_records;
-	ret_reply->busy_replies = stats->busy_replies;
-	ret_reply->polls = stats->polls;
-	ret_reply->polls_empty = stats->polls_empty;
-	ret_reply->retransmits = stats->retransmits;
-	ret_reply->damaged_entries = stats->damaged_entries;
-	ret_reply->repaired_entries = stats->repaired_entries;
-	ret_reply->scrubbed_bytes = stats->scrubbed_bytes;
+#define COPY(name) ret_reply->name = stats->name;
+	WIRE_COUNTERS(COPY)
 	memcpy(ret_reply->drops, stats->drops, sizeof(ret_reply->drops));
 }
 

@@ -351,12 +351,11 @@ static void an_idle_node_with_a_full_disk_cannot_stand_in(void **state)
 	(void)state;
 	cluster.members[2].has_health = true;
 	cluster.members[2].health.disk_total_bytes = 1u << 30;
-	expect_stop(1, false, "(node 3: disk full)", false);
-	expect_problem("the disk of node 3 is full");
-	cluster.members[2].health.disk_free_bytes = 1u << 29;
 	expect_problem("");
 	cluster.members[2].delays.is_full = true;
 	expect_stop(1, false, "(node 3: disk full)", false);
+	expect_problem("the disk of node 3 is full");
+	cluster.members[2].health.disk_free_bytes = 1u << 29;
 	expect_problem("has a large compacted partition");
 }
 
@@ -591,7 +590,7 @@ static void a_log_without_hard_state_that_is_kept_is_not_given_up(void **state)
 	replicas[1].group.condition = QR_CORRUPT;
 	expect_problem("the others have lost their hard state, and keep their logs: see");
 	expect_problem("events/0 on node 2 has lost its hard state and does not vote");
-	expect_problem("check that they run; it keeps its data until another node leads");
+	expect_problem("that is under way; it keeps its data until another node leads");
 	replicas[1].health.waits_for = 8;
 	expect_problem(
 		"until it is filled and has heard from node 3: check that quorated runs there");
@@ -775,7 +774,11 @@ static void a_leader_with_only_a_commit_quorum_is_irreplaceable(void **state)
 {
 	(void)state;
 	use_two_of_four();
+	replicas[1].health = (struct wire_health_group){
+		.peer_count = 2,
+		.peers = {{.node = 1, .follows = true}, {.node = 3, .follows = true}}};
 	expect_no_problem("elect another");
+	replicas[1].health.peers[1].follows = false;
 	cluster.replica_count = 2;
 	assert_ptr_equal(ctl_cluster_leader(&cluster, 1), &replicas[1]);
 	expect_problem("events/0 accepts appends, but too few voters are left to elect another "
