@@ -29,7 +29,7 @@ static struct kafka_partition_health lead(qr_node node, qr_term term, qr_index c
 		.peers = {{.node = 3, .match = match, .connected = match != 0}},
 	};
 
-	(void)kafka_health_take(&health, node, &report, NULL, now_ns);
+	(void)kafka_health_take(&health, node, &report, &(struct wire_health_group){0}, now_ns);
 	return kafka_health_of(&health, GROUP);
 }
 

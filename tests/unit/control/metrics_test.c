@@ -124,7 +124,6 @@ static void what_replicas_should_be_is_told(void **state)
 	(void)state;
 	make(NULL);
 	assert_null(strstr(text, "quorate_follower_follows" CLUSTER));
-	assert_null(strstr(text, "quorate_replica_stage" CLUSTER));
 	assert_null(strstr(text, "quorate_node_clock_offset_seconds" CLUSTER));
 	expect("quorate_node_in_use" CLUSTER ",node=\"3\"} 1");
 	health->stage = WIRE_HEALTH_FOUNDING;

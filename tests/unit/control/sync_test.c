@@ -18,7 +18,7 @@ static bool look(struct ctl_sync *sync, qr_index commit, qr_index match, bool is
 		.peers = {{.node = 2, .match = match, .connected = is_connected}, {.node = 3}},
 	};
 
-	ctl_sync_take(sync, &report, NULL, now_ns);
+	ctl_sync_take(sync, &report, &(struct wire_health_group){0}, now_ns);
 	assert_int_equal(sync->behind & ~qr_nodes_of(2), qr_nodes_of(3));
 	return qr_nodes_has(sync->behind, 2);
 }
