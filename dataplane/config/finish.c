@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #define KIB 1024u
-#define MIB ((uint64_t)1 << 20)
 
 #define SERVICE_RUN_DIR "/run/quorate"
 #define VOTERS_MAX DP_CONFIG_VOTERS_MAX

@@ -8,6 +8,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/seal/alias.h"
+#include "dataplane/host/clock.h"
 #include "dataplane/host/text.h"
 
 #include <errno.h>
@@ -21,7 +22,6 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
-#include <time.h>
 #include <unistd.h>
 
 static void say(struct dp_keys_problem *problem, const char *path, const char *format, ...)
@@ -332,11 +332,8 @@ struct seal_pass dp_keys_pass(const struct seal_keyring *ring, struct seal_ticke
 {
 	struct seal_luck luck;
 	struct seal_pass pass;
-	struct timespec now;
-	uint64_t now_ms;
+	uint64_t now_ms = dp_time_read(CLOCK_REALTIME) / QR_MS;
 
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 	ticket->expires_ms = now_ms + life_ms;
 	dp_keys_random(&luck, sizeof(luck));
 	pass = seal_pass_make(ring, ticket, now_ms, &luck);
