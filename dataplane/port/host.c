@@ -35,8 +35,7 @@
 #define RUNS_MAX 32u					  /* of one system call */
 #define RUN_BYTES ((64u << 10) + 9 * RTE_CACHE_LINE_SIZE) /* runs begin in different cache sets */
 
-_Static_assert(DP_BURST <= QR_BURST_MAX && DP_SEGMENTS_MAX <= QR_BURST_SPANS_MAX,
-	       "one call sends a burst");
+_Static_assert(DP_BURST <= QR_BURST_MAX, "one call sends a burst");
 
 struct host_socket {
 	int fd; /* -1: none */
@@ -58,7 +57,7 @@ struct host_queue {
 	union qr_socket_address rx_from[RUNS_MAX];
 	_Alignas(struct cmsghdr) uint8_t rx_controls[RUNS_MAX][CMSG_SPACE(sizeof(int))];
 	struct mmsghdr tx_messages[DP_BURST];
-	struct iovec tx_spans[DP_BURST * DP_SEGMENTS_MAX];
+	struct iovec tx_spans[DP_BURST];
 	union qr_socket_address tx_to[DP_BURST];
 	unsigned gone_count;
 	struct dp_address gone[QR_REFUSALS_MAX];
@@ -202,23 +201,13 @@ static unsigned host_rx(struct dp_port *port, uint8_t number, struct dp_rx *rx, 
 
 /* ---- sending ---- */
 
-/** Describe one datagram to the kernel; false if it has too many segments. */
-static bool describe(struct host_queue *queue, unsigned slot, const struct rte_mbuf *mbuf,
+static void describe(struct host_queue *queue, unsigned slot, const struct rte_mbuf *mbuf,
 		     const struct dp_address *to, int family)
 {
-	struct iovec *spans = &queue->tx_spans[(size_t)slot * DP_SEGMENTS_MAX];
-	unsigned count = 0;
-
-	for (; mbuf != NULL; mbuf = mbuf->next) {
-		if (count == DP_SEGMENTS_MAX)
-			return false;
-		spans[count].iov_base = rte_pktmbuf_mtod(mbuf, void *);
-		spans[count++].iov_len = rte_pktmbuf_data_len(mbuf);
-	}
+	QR_ASSERT(mbuf->nb_segs == 1);
+	queue->tx_spans[slot] = (struct iovec){rte_pktmbuf_mtod(mbuf, void *), mbuf->data_len};
 	queue->tx_messages[slot].msg_hdr.msg_namelen =
 		qr_address_to_socket(to->ip, to->udp, family, &queue->tx_to[slot]);
-	queue->tx_messages[slot].msg_hdr.msg_iovlen = count;
-	return true;
 }
 
 /** Send those of the datagrams that belong to one socket. @return how many have left. */
@@ -233,7 +222,7 @@ static unsigned send_from(struct host_queue *queue, const struct host_socket *fr
 		bool is_local = queue->loopback.fd >= 0 && qr_ip_is_loopback(to[i].ip);
 
 		if (is_local == (from == &queue->loopback))
-			described += describe(queue, described, mbufs[i], &to[i], from->family);
+			describe(queue, described++, mbufs[i], &to[i], from->family);
 	}
 	sent = qr_burst_send(&socket, queue->tx_messages, described);
 	if (socket.has_failed)
@@ -311,7 +300,8 @@ static void link_messages(struct host_queue *queue)
 	for (i = 0; i < DP_BURST; i++) {
 		queue->tx_messages[i].msg_hdr = (struct msghdr){
 			.msg_name = &queue->tx_to[i],
-			.msg_iov = &queue->tx_spans[(size_t)i * DP_SEGMENTS_MAX],
+			.msg_iov = &queue->tx_spans[i],
+			.msg_iovlen = 1,
 		};
 	}
 }

@@ -6,9 +6,6 @@
 
 #include <rte_common.h>
 
-/* Segments of one outgoing datagram: a header, bulk bytes that stay where they are, and one to
- * spare. */
-#define DP_SEGMENTS_MAX 3
 #define DP_PORT_NAME_BYTES 80
 
 struct dp_port_ops {

@@ -124,20 +124,6 @@ static void carries_bursts_in_order(void **state)
 	assert_int_equal(stats.tx_dropped, 0);
 }
 
-static void sends_segments_as_one_datagram(void **state)
-{
-	struct rte_mbuf *head = test_mbuf(pool, 100, 1);
-	struct rte_mbuf *tail = test_mbuf(pool, 50, (uint8_t)(1 + 100 * 7));
-	struct dp_rx rx[DP_BURST];
-
-	(void)state;
-	assert_int_equal(rte_pktmbuf_chain(head, tail), 0);
-	send_to(0, 1, head);
-	assert_int_equal(receive(1, rx), 1);
-	assert_true(test_bytes_match(rx[0].bytes, 150, 1));
-	rte_pktmbuf_free(rx[0].mbuf);
-}
-
 static void counts_what_the_kernel_refuses(void **state)
 {
 	struct rte_mbuf *mbufs[3];
@@ -274,7 +260,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		HOST_TEST(carries_datagrams_between_cores),
 		HOST_TEST(carries_bursts_in_order),
-		HOST_TEST(sends_segments_as_one_datagram),
 		HOST_TEST(counts_what_the_kernel_refuses),
 		HOST_TEST(a_refusal_is_a_hint_and_costs_no_other_datagram),
 		HOST_TEST(counts_what_is_too_long_or_empty_and_leaves_it_to_the_decoder),
