@@ -113,10 +113,11 @@ char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 						.config = call->daemon->config,
 						.now_ns = ctl_clock_now()};
 	struct ctl_labels labels = ctl_metrics_labels(&input, call->daemon->node);
-	struct ctl_page page = {.open_metrics = open_metrics};
+	struct ctl_page page;
 	struct kept *common = &kept[open_metrics];
 	json_t *archive = ctl_archive_status_json(call->daemon);
 
+	ctl_page_begin(&page, open_metrics);
 	(void)pthread_mutex_lock(&lock); /* who comes while it is made waits for it */
 	if (common->text == NULL || ctl_clock_now() - common->made_ns >= SHARED) {
 		free(common->text);
@@ -131,6 +132,5 @@ char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 	ctl_metrics_gateway(&page, &input, &call->daemon->tally);
 	ctl_metrics_archive(&page, &input, archive);
 	json_decref(archive);
-	ctl_page_end(&page);
-	return page.text;
+	return ctl_page_end(&page);
 }

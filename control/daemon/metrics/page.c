@@ -8,56 +8,13 @@
 #include "consensus/base/assert.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define START_BYTES ((size_t)512 << 10) /* 200 partitions; what is not touched costs nothing */
 #define END_MARK "# EOF\n"
-#define PUT_MAX 1024
 #define EXACT_MAX 9007199254740992.0 /* 2^53: whole numbers up to it are exact */
 #define BOUND_FIRST_BITS 12u
 #define BOUND_LAST_BITS 32u
-
-/** Room for `size_bytes` more, and a 0. Doubles, since a large cluster's page is half a megabyte.
- */
-static char *reserve(struct ctl_page *page, size_t size_bytes)
-{
-	size_t wanted_bytes = page->used_bytes + size_bytes + 1;
-
-	if (wanted_bytes > page->size_bytes) {
-		page->size_bytes = page->size_bytes == 0 ? START_BYTES : 2 * page->size_bytes;
-		if (page->size_bytes < wanted_bytes)
-			page->size_bytes = wanted_bytes;
-		page->text = ctl_heap_resize(page->text, page->size_bytes, 1);
-	}
-	return page->text + page->used_bytes;
-}
-
-static void put_text(struct ctl_page *page, const char *text)
-{
-	size_t length = strlen(text);
-
-	memcpy(reserve(page, length), text, length + 1);
-	page->used_bytes += length;
-}
-
-static void put(struct ctl_page *page, const char *format, ...)
-	__attribute__((format(printf, 2, 3)));
-
-/** At most PUT_MAX bytes; texts of any length go by put_text. */
-static void put(struct ctl_page *page, const char *format, ...)
-{
-	char *at = reserve(page, PUT_MAX);
-	va_list arguments;
-	int written;
-
-	va_start(arguments, format);
-	written = vsnprintf(at, PUT_MAX, format, arguments);
-	va_end(arguments);
-	QR_ASSERT(written >= 0 && written < PUT_MAX);
-	page->used_bytes += (size_t)written;
-}
 
 /* ---- labels ---- */
 
@@ -123,16 +80,16 @@ void ctl_page_family(struct ctl_page *page, const struct ctl_family *family)
 
 	page->family = family->name;
 	page->suffix = suffix;
-	put(page, "# HELP %s%s %s\n# TYPE %s%s %s\n", family->name, announced, family->help,
-	    family->name, announced, types[family->type]);
+	fprintf(page->out, "# HELP %s%s %s\n# TYPE %s%s %s\n", family->name, announced,
+		family->help, family->name, announced, types[family->type]);
 }
 
 static void put_number(struct ctl_page *page, double value)
 {
 	if (fabs(value) < EXACT_MAX && value == (double)(long long)value) {
-		put(page, " %lld\n", (long long)value);
+		fprintf(page->out, " %lld\n", (long long)value);
 	} else {
-		put(page, " %.12g\n", value);
+		fprintf(page->out, " %.12g\n", value);
 	}
 }
 
@@ -140,13 +97,8 @@ void ctl_page_sample(struct ctl_page *page, const char *labels, double value)
 {
 	if (isnan(value))
 		return;
-	put_text(page, page->family);
-	put_text(page, page->suffix);
-	if (labels[0] != '\0') {
-		put_text(page, "{");
-		put_text(page, labels);
-		put_text(page, "}");
-	}
+	fprintf(page->out, labels[0] != '\0' ? "%s%s{%s}" : "%s%s%s", page->family, page->suffix,
+		labels);
 	put_number(page, value);
 }
 
@@ -175,16 +127,16 @@ void ctl_page_counter(struct ctl_page *page, const char *labels, const char *nam
 
 static void put_bucket(struct ctl_page *page, const char *labels, uint64_t bound_ns, uint64_t count)
 {
-	put(page, "%s_bucket{%s%sle=\"%.10g\"} %llu\n", page->family, labels,
-	    labels[0] == '\0' ? "" : ",", (double)bound_ns / 1e9, (unsigned long long)count);
+	fprintf(page->out, "%s_bucket{%s%sle=\"%.10g\"} %llu\n", page->family, labels,
+		labels[0] == '\0' ? "" : ",", (double)bound_ns / 1e9, (unsigned long long)count);
 }
 
 static void put_totals(struct ctl_page *page, const char *labels, double sum_s, uint64_t count)
 {
-	put(page, "%s_bucket{%s%sle=\"+Inf\"} %llu\n", page->family, labels,
-	    labels[0] == '\0' ? "" : ",", (unsigned long long)count);
-	put(page, "%s_sum{%s} %.12g\n", page->family, labels, sum_s);
-	put(page, "%s_count{%s} %llu\n", page->family, labels, (unsigned long long)count);
+	fprintf(page->out, "%s_bucket{%s%sle=\"+Inf\"} %llu\n", page->family, labels,
+		labels[0] == '\0' ? "" : ",", (unsigned long long)count);
+	fprintf(page->out, "%s_sum{%s} %.12g\n", page->family, labels, sum_s);
+	fprintf(page->out, "%s_count{%s} %llu\n", page->family, labels, (unsigned long long)count);
 }
 
 void ctl_page_times(struct ctl_page *page, const char *labels, const struct ctl_times *times)
@@ -228,15 +180,25 @@ void ctl_page_rows(struct ctl_page *page, const struct ctl_family *families, uns
 	}
 }
 
-void ctl_page_resume(struct ctl_page *page, const char *text)
+void ctl_page_begin(struct ctl_page *page, bool open_metrics)
 {
-	put_text(page, text);
-	if (page->open_metrics)
-		page->used_bytes -= strlen(END_MARK);
-	page->text[page->used_bytes] = '\0';
+	*page = (struct ctl_page){.open_metrics = open_metrics};
+	page->out = open_memstream(&page->text, &page->size_bytes);
+	QR_ASSERT(page->out != NULL);
 }
 
-void ctl_page_end(struct ctl_page *page)
+void ctl_page_resume(struct ctl_page *page, const char *text)
 {
-	put_text(page, page->open_metrics ? END_MARK : "");
+	(void)fwrite(text, 1, strlen(text) - (page->open_metrics ? strlen(END_MARK) : 0),
+		     page->out);
+}
+
+char *ctl_page_end(struct ctl_page *page)
+{
+	bool failed =
+		fputs(page->open_metrics ? END_MARK : "", page->out) < 0 || ferror(page->out) != 0;
+
+	failed |= fclose(page->out) != 0;
+	QR_ASSERT(!failed);
+	return page->text;
 }

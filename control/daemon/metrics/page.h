@@ -7,11 +7,13 @@
 
 #include "consensus/base/types.h"
 
+#include <stdio.h>
+
 struct ctl_page {
 	bool open_metrics;
-	char *text; /* for free(); ends in 0 once something was written */
+	FILE *out; /* a stream into `text` */
+	char *text;
 	size_t size_bytes;
-	size_t used_bytes;
 	const char *family;
 	const char *suffix; /* of the family's samples */
 };
@@ -78,9 +80,11 @@ struct ctl_row {
 void ctl_page_rows(struct ctl_page *page, const struct ctl_family *families, unsigned family_count,
 		   const struct ctl_row *rows, uint32_t row_count);
 
+/** The page must stay at its address until ctl_page_end. */
+void ctl_page_begin(struct ctl_page *page, bool open_metrics);
 /** Begin with the text of a page in the same format that was ended, to add more. */
 void ctl_page_resume(struct ctl_page *page, const char *text);
-/** The last thing. */
-void ctl_page_end(struct ctl_page *page);
+/** Returns the text, for free(). */
+char *ctl_page_end(struct ctl_page *page);
 
 #endif

@@ -7,10 +7,11 @@
 char *ctl_metrics_print(const struct ctl_metrics_input *input, const struct ctl_metrics_self *self,
 			bool open_metrics)
 {
-	struct ctl_page page = {.open_metrics = open_metrics};
+	struct ctl_page page;
 	const struct ctl_labels own = ctl_metrics_labels(input, input->node);
 	struct ctl_labels build = own;
 
+	ctl_page_begin(&page, open_metrics);
 	ctl_labels_add(&build, "version", QUORATE_VERSION);
 	ctl_page_gauge(&page, build.text, "quorate_build_info",
 		       "Always 1; the labels describe the running build.", 1);
@@ -23,6 +24,5 @@ char *ctl_metrics_print(const struct ctl_metrics_input *input, const struct ctl_
 	ctl_page_gauge(&page, own.text, "quorate_control_metrics_seconds",
 		       "How long it took to generate this page.",
 		       (double)(ctl_clock_now() - input->now_ns) / 1e9);
-	ctl_page_end(&page);
-	return page.text;
+	return ctl_page_end(&page);
 }

@@ -98,11 +98,11 @@ static void put_dns(struct ctl_page *page, const char *labels, const struct ctl_
 #undef WORD
 	static const struct ctl_family family = {"quorate_dns_queries", CTL_FAMILY_COUNTER,
 						 "Queries at the daemon's DNS port, by result."};
-	struct ctl_dns_counts counts = ctl_dns_count(dns);
 
 	ctl_page_family(page, &family);
 	for (unsigned i = 0; dns != NULL && i < CTL_DNS_RESULT_COUNT; i++)
-		ctl_page_sample_with(page, labels, "result", results[i], (double)counts.queries[i]);
+		ctl_page_sample_with(page, labels, "result", results[i],
+				     (double)ctl_dns_count(dns, i));
 }
 
 void ctl_metrics_registry(struct ctl_page *page, const char *labels,

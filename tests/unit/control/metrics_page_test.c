@@ -12,7 +12,7 @@ static struct ctl_page page;
 static int set_up(void **state)
 {
 	(void)state;
-	page = (struct ctl_page){0};
+	ctl_page_begin(&page, false);
 	return 0;
 }
 
@@ -36,7 +36,7 @@ static void a_counter_is_announced_as_each_format_wants_it(void **state)
 				       "# TYPE quorate_things_total counter\n"
 				       "quorate_things_total{node=\"1\"} 7\n");
 	free(page.text);
-	page = (struct ctl_page){.open_metrics = true};
+	ctl_page_begin(&page, true);
 	ctl_page_family(&page, &counter);
 	ctl_page_sample(&page, "node=\"1\"", 7);
 	ctl_page_end(&page);
@@ -49,11 +49,12 @@ static void numbers_keep_their_digits(void **state)
 {
 	(void)state;
 	ctl_page_family(&page, &counter);
-	page.used_bytes = 0;
+	rewind(page.out);
 	ctl_page_sample(&page, "", 9007199254740991.0);
 	ctl_page_sample(&page, "", -1);
 	ctl_page_sample(&page, "", 0.000123456);
 	ctl_page_sample(&page, "", NAN);
+	ctl_page_end(&page);
 	assert_string_equal(page.text, "quorate_things_total 9007199254740991\n"
 				       "quorate_things_total -1\n"
 				       "quorate_things_total 0.000123456\n");
@@ -87,6 +88,7 @@ static void a_histogram_adds_up(void **state)
 	(void)state;
 	ctl_page_family(&page, &histogram);
 	ctl_page_times(&page, "stage=\"rx\"", &times);
+	ctl_page_end(&page);
 	assert_non_null(strstr(page.text, "_bucket{stage=\"rx\",le=\"4.096e-06\"} 1\n"));
 	assert_non_null(strstr(page.text, "_bucket{stage=\"rx\",le=\"6.144e-06\"} 3\n"));
 	assert_non_null(strstr(page.text, "_bucket{stage=\"rx\",le=\"8.192e-06\"} 6\n"));

@@ -379,11 +379,7 @@ void ctl_dns_stop(struct ctl_dns *dns)
 	free(dns);
 }
 
-struct ctl_dns_counts ctl_dns_count(const struct ctl_dns *dns)
+uint64_t ctl_dns_count(const struct ctl_dns *dns, enum ctl_dns_result result)
 {
-	struct ctl_dns_counts counts = {0};
-
-	for (unsigned i = 0; dns != NULL && i < CTL_DNS_RESULT_COUNT; i++)
-		counts.queries[i] = atomic_load_explicit(&dns->queries[i], memory_order_relaxed);
-	return counts;
+	return atomic_load_explicit(&dns->queries[result], memory_order_relaxed);
 }

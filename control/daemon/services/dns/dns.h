@@ -26,15 +26,11 @@ enum ctl_dns_result {
 	CTL_DNS_PENDING, /* no result yet: the query waits for the lookup of a host name */
 };
 
-struct ctl_dns_counts {
-	uint64_t queries[CTL_DNS_RESULT_COUNT];
-};
-
 struct ctl_daemon;
 struct ctl_dns;
 
-/** Any thread. @param dns  NULL, where no port is configured, gives zeros. */
-struct ctl_dns_counts ctl_dns_count(const struct ctl_dns *dns);
+/** How many queries had this result. Any thread. */
+uint64_t ctl_dns_count(const struct ctl_dns *dns, enum ctl_dns_result result);
 
 /** Sets daemon->dns. Prints the cause of an error. */
 QR_MUST_USE enum qr_error ctl_dns_start(struct ctl_daemon *daemon);
