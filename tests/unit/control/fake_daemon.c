@@ -249,12 +249,6 @@ void ctl_catalog_notify(struct ctl_catalog *catalog, int event_fd)
 	(void)event_fd;
 }
 
-void ctl_catalog_forget(struct ctl_catalog *catalog, int event_fd)
-{
-	(void)catalog;
-	(void)event_fd;
-}
-
 void ctl_catalog_look(struct ctl_catalog *catalog, struct ctl_ledger_health *ret_health)
 {
 	ctl_ledger_get_health(catalog->control, ret_health);

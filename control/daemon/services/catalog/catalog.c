@@ -114,8 +114,8 @@ static void note_records(void *context)
 	catalog->behind_base_bytes = behind_base_bytes;
 	ring_bells(catalog, catalog->exists ? copy->registry : catalog->empty);
 	ctl_ledger_unlock(catalog->ledger);
-	for (unsigned i = 0; i < catalog->notified_count; i++)
-		(void)eventfd_write(catalog->notified[i], 1);
+	if (catalog->event_fd >= 0)
+		(void)eventfd_write(catalog->event_fd, 1);
 	(void)pthread_mutex_unlock(&catalog->lock);
 }
 
@@ -142,18 +142,8 @@ enum qr_error ctl_catalog_wait_for(struct ctl_catalog *catalog, const char *serv
 void ctl_catalog_notify(struct ctl_catalog *catalog, int event_fd)
 {
 	(void)pthread_mutex_lock(&catalog->lock);
-	QR_ASSERT(catalog->notified_count < CTL_CATALOG_NOTIFIED_MAX);
-	catalog->notified[catalog->notified_count++] = event_fd;
-	(void)pthread_mutex_unlock(&catalog->lock);
-}
-
-void ctl_catalog_forget(struct ctl_catalog *catalog, int event_fd)
-{
-	(void)pthread_mutex_lock(&catalog->lock);
-	for (unsigned i = 0; i < catalog->notified_count; i++) {
-		if (catalog->notified[i] == event_fd)
-			catalog->notified[i] = catalog->notified[--catalog->notified_count];
-	}
+	QR_ASSERT(event_fd < 0 || catalog->event_fd < 0);
+	catalog->event_fd = event_fd;
 	(void)pthread_mutex_unlock(&catalog->lock);
 }
 
@@ -338,6 +328,7 @@ enum qr_error ctl_catalog_start(struct ctl_daemon *daemon)
 	catalog->daemon = daemon;
 	catalog->ledger = ctl_ledger_create(&ctl_catalog_machine, &options);
 	catalog->empty = ctl_registry_create();
+	catalog->event_fd = -1;
 	catalog->is_unsure = true; /* the snapshot may be old */
 	(void)pthread_mutex_init(&catalog->lock, NULL);
 	(void)pthread_cond_init(&catalog->changed, NULL);

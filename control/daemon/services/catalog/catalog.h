@@ -51,10 +51,9 @@ QR_MUST_USE enum qr_error ctl_catalog_wait_for(struct ctl_catalog *catalog, cons
 
 /**
  * For a thread that polls: add 1 to a non-blocking eventfd whenever records were applied, also
- * those that leave the index as it is. At most 8 at a time. Forget it before closing it.
+ * those that leave the index as it is. One at a time: pass -1 before closing it.
  */
 void ctl_catalog_notify(struct ctl_catalog *catalog, int event_fd);
-void ctl_catalog_forget(struct ctl_catalog *catalog, int event_fd);
 
 /**
  * The health of the local copy. Its age is now - `confirmed` (0: never confirmed, so the copy may

@@ -16,7 +16,6 @@
 #include <pthread.h>
 
 #define CTL_CATALOG_BELLS 256
-#define CTL_CATALOG_NOTIFIED_MAX 8
 
 /** For the threads that wait for the services whose names have one hash. */
 struct ctl_catalog_bell {
@@ -40,8 +39,7 @@ struct ctl_catalog {
 	uint64_t index;
 	struct ctl_catalog_bell any;
 	struct ctl_catalog_bell bells[CTL_CATALOG_BELLS];
-	int notified[CTL_CATALOG_NOTIFIED_MAX];
-	unsigned notified_count;
+	int event_fd; /* of ctl_catalog_notify; -1: none */
 };
 
 /* ---- copy.c ---- */

@@ -20,8 +20,7 @@ static qr_ns interval_of(const struct ctl_track *track)
 /* A result was of no use. With a long interval, the instance should not wait for all of it. */
 static void check_soon(struct ctl_track_notes *notes, qr_ns from)
 {
-	if (notes->check_at > from + AGAIN)
-		notes->check_at = from + AGAIN;
+	notes->check_at = qr_earlier(notes->check_at, from + AGAIN);
 }
 
 static bool was_judged(const struct ctl_instance *instance)
@@ -67,7 +66,7 @@ struct ctl_wish ctl_checks_wish(struct ctl_warden *warden, struct ctl_track *tra
 	if (notes->is_probing)
 		return (struct ctl_wish){.due = CTL_WARDEN_NEVER};
 	if (is_current && notes->failures > 0 &&
-	    removal.due <= ctl_warden_later(notes->check_at, warden->at.now))
+	    removal.due <= qr_later(notes->check_at, warden->at.now))
 		return removal;
 	return (struct ctl_wish){.kind = CTL_WISH_PROBE, .due = notes->check_at};
 }

@@ -159,8 +159,7 @@ static void sleep_until(const struct ctl_health *health, qr_ns due)
 
 	if (health->prober != NULL) {
 		waits[1].fd = ctl_prober_fd(health->prober);
-		if (ctl_prober_due(health->prober) < due)
-			due = ctl_prober_due(health->prober);
+		due = qr_earlier(due, ctl_prober_due(health->prober));
 	}
 	(void)poll(waits, 2,
 		   due == CTL_WARDEN_NEVER ? -1 : ctl_clock_poll_ms(ctl_clock_now(), due));
@@ -387,7 +386,7 @@ void ctl_health_stop(struct ctl_health *health)
 	(void)pthread_cond_signal(&health->news);
 	(void)pthread_mutex_unlock(&health->lock);
 	if (health->wake >= 0) {
-		ctl_catalog_forget(health->daemon->catalog, health->wake);
+		ctl_catalog_notify(health->daemon->catalog, -1);
 		(void)eventfd_write(health->wake, 1);
 	}
 	for (unsigned i = 0; i < health->thread_count; i++)

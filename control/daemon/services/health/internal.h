@@ -58,11 +58,6 @@ struct ctl_wish {
 	qr_node holder; /* LAPSE */
 };
 
-static inline qr_ns ctl_warden_later(qr_ns a, qr_ns b)
-{
-	return a > b ? a : b;
-}
-
 /* warden.c */
 bool ctl_warden_is_in_touch(const struct ctl_warden *warden);
 /** Bring a track up to date, and queue or schedule it. @return false: it was removed. */

@@ -38,14 +38,14 @@ static qr_ns after_grace(const struct ctl_warden *warden, const struct ctl_track
 {
 	qr_ns grace = ttl_of(track) < CTL_WARDEN_GRACE ? ttl_of(track) : CTL_WARDEN_GRACE;
 
-	return ctl_warden_later(due, warden->resumed + grace + CTL_WARDEN_SLACK);
+	return qr_later(due, warden->resumed + grace + CTL_WARDEN_SLACK);
 }
 
 /* Of the holds that this daemon must end, take the one that ends first. */
 static void consider_lapse(const struct ctl_warden *warden, const struct ctl_track *track,
 			   qr_node holder, qr_ns heard, struct ctl_wish *wish)
 {
-	qr_ns from = ctl_warden_later(heard, track->notes.begun);
+	qr_ns from = qr_later(heard, track->notes.begun);
 	qr_ns due = after_grace(warden, track, from + ttl_of(track) + CTL_WARDEN_SLACK);
 
 	if (due < wish->due)

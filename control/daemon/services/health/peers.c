@@ -58,7 +58,7 @@ qr_nodes ctl_peers_to_down(const struct ctl_warden *warden)
 
 	while (left != 0) {
 		qr_node node = qr_nodes_take(&left);
-		qr_ns since = ctl_warden_later(warden->peers[node].doubt_seen, warden->resumed);
+		qr_ns since = qr_later(warden->peers[node].doubt_seen, warden->resumed);
 
 		if (warden->at.now >= since + CTL_WARDEN_ANSWER)
 			nodes |= qr_nodes_of(node);
@@ -72,7 +72,7 @@ void ctl_peers_doubted(struct ctl_warden *warden, qr_node node)
 
 	peer->doubted = warden->at.now;
 	if (peer->doubt_pause < PAUSE_MAX)
-		peer->doubt_pause = ctl_warden_later(2 * peer->doubt_pause, PAUSE_MIN);
+		peer->doubt_pause = qr_later(2 * peer->doubt_pause, PAUSE_MIN);
 	warden->figures.doubts++;
 }
 

@@ -417,8 +417,7 @@ void ctl_prober_start(struct ctl_prober *prober, const struct ctl_probe *probe,
 	LIST_INSERT_HEAD(&prober->transfers, transfer, link);
 	prober->running++;
 	prober->running_slow += transfer->is_slow;
-	if (transfer->deadline < prober->deadline)
-		prober->deadline = transfer->deadline;
+	prober->deadline = qr_earlier(prober->deadline, transfer->deadline);
 	if (transfer->handle != NULL)
 		prepare(transfer, url != NULL ? url : peer_url);
 	free(url);
@@ -452,8 +451,7 @@ static void expire(struct ctl_prober *prober, qr_ns now)
 	for (struct transfer *at = LIST_FIRST(&prober->transfers); at != NULL; at = next) {
 		next = LIST_NEXT(at, link);
 		if (at->deadline > now) {
-			if (at->deadline < prober->deadline)
-				prober->deadline = at->deadline;
+			prober->deadline = qr_earlier(prober->deadline, at->deadline);
 			continue;
 		}
 		tell(at, judge_timeout(at));

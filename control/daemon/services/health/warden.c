@@ -264,7 +264,6 @@ void ctl_warden_count(const struct ctl_warden *warden, qr_ns now,
 	figures->checks = warden->figures.checks;
 	figures->checks_running = warden->figures.checks_running;
 	figures->check_delay_ms =
-		ctl_warden_later(delay_of(&warden->quick, now), delay_of(&warden->slow, now)) /
-		QR_MS;
+		qr_later(delay_of(&warden->quick, now), delay_of(&warden->slow, now)) / QR_MS;
 	figures->live_daemons = qr_nodes_count(warden->daemons.live);
 }

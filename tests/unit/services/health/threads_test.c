@@ -100,12 +100,6 @@ void ctl_catalog_notify(struct ctl_catalog *catalog, int event_fd)
 	catalog->event_fd = event_fd;
 }
 
-void ctl_catalog_forget(struct ctl_catalog *catalog, int event_fd)
-{
-	(void)event_fd;
-	catalog->event_fd = -1;
-}
-
 static void register_critical(struct ctl_catalog *catalog)
 {
 	struct ctl_registry_refusal refusal;
