@@ -1,5 +1,5 @@
 /*
- * Connecting. Owns the certificate authorities that calls trust.
+ * Connecting. Owns nothing.
  */
 #include "control/daemon/services/proxy/dial.h"
 
@@ -23,14 +23,8 @@
 #define STEP_NS 2000000000ull
 #define ADDRESSES_MAX 4u /* of one name that are tried */
 
-struct ctl_dialer {
-	const struct ctl_daemon *daemon;
-	struct ctl_trust *trust;
-	gnutls_certificate_credentials_t credentials; /* empty, for the handshakes */
-};
-
 struct dial {
-	struct ctl_dialer *dialer;
+	const struct ctl_daemon *daemon;
 	const struct ctl_instance *instance;
 	struct ctl_channel_wait wait;
 	struct ctl_failure *failure;
@@ -147,8 +141,7 @@ static int connect_to_any(const struct dial *dial)
 	int descriptor = -1;
 
 	for (unsigned i = 0; i < count && descriptor < 0; i++) {
-		const char *refusal =
-			ctl_reach_refusal(dial->dialer->daemon, ips[i], dial->instance->port);
+		const char *refusal = ctl_reach_refusal(dial->daemon, ips[i], dial->instance->port);
 		char text[QR_ADDRESS_BYTES];
 
 		if (refusal == NULL) {
@@ -194,7 +187,7 @@ static bool verify(const struct dial *dial, const struct ctl_upstream *upstream)
 	gnutls_datum_t text = {0};
 	unsigned status;
 
-	if (!ctl_trust_verify(dial->dialer->trust, upstream->channel.tls, upstream->address,
+	if (!ctl_trust_verify(dial->daemon->proxy->trust, upstream->channel.tls, upstream->address,
 			      &status)) {
 		ctl_failure_set(dial->failure, CTL_CAUSE_CONNECT,
 				"the daemon finds no certificate in the file 'ca' of [services]");
@@ -216,7 +209,7 @@ static bool shake_hands(const struct dial *dial, struct ctl_upstream *upstream)
 {
 	const struct ctl_channel *channel = &upstream->channel;
 	qr_ns until = ctl_clock_now() + STEP_NS;
-	int error = begin_session(upstream, dial->dialer->credentials);
+	int error = begin_session(upstream, dial->daemon->proxy->credentials);
 
 	if (error == 0)
 		error = gnutls_handshake(channel->tls);
@@ -236,29 +229,11 @@ static bool shake_hands(const struct dial *dial, struct ctl_upstream *upstream)
 
 /* ---- all of it ---- */
 
-struct ctl_dialer *ctl_dialer_create(const struct ctl_daemon *daemon)
-{
-	struct ctl_dialer *dialer = ctl_heap_take(1, sizeof(*dialer));
-
-	dialer->daemon = daemon;
-	dialer->trust = ctl_trust_create(daemon->config->services_ca);
-	if (gnutls_certificate_allocate_credentials(&dialer->credentials) != 0)
-		abort(); /* no memory, as in ctl_heap_take */
-	return dialer;
-}
-
-void ctl_dialer_destroy(struct ctl_dialer *dialer)
-{
-	gnutls_certificate_free_credentials(dialer->credentials);
-	ctl_trust_destroy(dialer->trust);
-	free(dialer);
-}
-
-struct ctl_upstream *ctl_dial(struct ctl_dialer *dialer, const struct ctl_instance *instance,
+struct ctl_upstream *ctl_dial(const struct ctl_daemon *daemon, const struct ctl_instance *instance,
 			      struct ctl_channel_wait wait, struct ctl_failure *ret_failure)
 {
 	struct ctl_failure failure = {0};
-	const struct dial dial = {dialer, instance, wait, &failure};
+	const struct dial dial = {daemon, instance, wait, &failure};
 	int descriptor = connect_to_any(&dial);
 
 	if (descriptor >= 0) {

@@ -9,6 +9,13 @@
 #include "control/daemon/services/balance/balance.h"
 #include "control/daemon/services/proxy/dock.h"
 
+/** What all calls share. */
+struct ctl_proxy {
+	struct ctl_trust *trust;
+	gnutls_certificate_credentials_t credentials; /* empty, for the handshakes */
+	struct ctl_dock *dock;
+};
+
 /** Why a try failed. Zeros: it has not. */
 struct ctl_failure {
 	enum ctl_cause cause;
@@ -18,15 +25,11 @@ struct ctl_failure {
 void ctl_failure_set(struct ctl_failure *failure, enum ctl_cause cause, const char *detail, ...)
 	__attribute__((format(printf, 3, 4)));
 
-struct ctl_dialer;
-
-struct ctl_dialer *ctl_dialer_create(const struct ctl_daemon *daemon);
-void ctl_dialer_destroy(struct ctl_dialer *dialer);
 /**
  * Takes two seconds at most for each step and address. CTL_CAUSE_TIMEOUT means `wait.until`.
  * @return for ctl_upstream_close; NULL: see `ret_failure`.
  */
-struct ctl_upstream *ctl_dial(struct ctl_dialer *dialer, const struct ctl_instance *instance,
+struct ctl_upstream *ctl_dial(const struct ctl_daemon *daemon, const struct ctl_instance *instance,
 			      struct ctl_channel_wait wait, struct ctl_failure *ret_failure);
 
 #endif

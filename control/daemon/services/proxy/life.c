@@ -3,7 +3,8 @@
  */
 #include "control/daemon/services/proxy/proxy.h"
 
-#include "control/daemon/services/proxy/trip.h"
+#include "control/daemon/services/proxy/dial.h"
+#include "control/daemon/services/reach/trust.h"
 #include "control/shared/base/heap.h"
 
 #include <stdlib.h>
@@ -11,7 +12,9 @@
 enum qr_error ctl_proxy_start(struct ctl_daemon *daemon)
 {
 	daemon->proxy = ctl_heap_take(1, sizeof(*daemon->proxy));
-	daemon->proxy->dialer = ctl_dialer_create(daemon);
+	daemon->proxy->trust = ctl_trust_create(daemon->config->services_ca);
+	if (gnutls_certificate_allocate_credentials(&daemon->proxy->credentials) != 0)
+		abort(); /* no memory, as in ctl_heap_take */
 	daemon->proxy->dock = ctl_dock_create();
 	return QR_OK;
 }
@@ -20,7 +23,8 @@ void ctl_proxy_stop(struct ctl_proxy *proxy)
 {
 	if (proxy == NULL)
 		return;
-	ctl_dock_destroy(proxy->dock); /* its sessions use the dialer's certificates */
-	ctl_dialer_destroy(proxy->dialer);
+	ctl_dock_destroy(proxy->dock); /* its sessions use the credentials */
+	gnutls_certificate_free_credentials(proxy->credentials);
+	ctl_trust_destroy(proxy->trust);
 	free(proxy);
 }

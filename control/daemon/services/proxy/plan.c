@@ -8,6 +8,7 @@
 #include "control/daemon/services/proxy/target.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/client/internal/call.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -22,13 +23,6 @@ static bool is_one_of(const char *method, const char *const *methods)
 	while (*methods != NULL && strcmp(method, *methods) != 0)
 		methods++;
 	return *methods != NULL;
-}
-
-static bool is_idempotent(const char *method)
-{
-	static const char *const methods[] = {"GET", "HEAD", "OPTIONS", "PUT", "DELETE", NULL};
-
-	return is_one_of(method, methods);
 }
 
 static bool lists(const struct ctl_http_relayed *request, const char *name, const char *word)
@@ -145,7 +139,7 @@ bool ctl_plan_make(const struct ctl_http_call *call, const struct ctl_plan_sourc
 	plan->caller = request->descriptor;
 	plan->identity = &call->request->caller;
 	plan->is_head = strcmp(request->method, "HEAD") == 0;
-	plan->is_repeatable = is_idempotent(request->method);
+	plan->is_repeatable = dp_call_is_idempotent(request->method);
 	plan->is_streamed = request->is_streamed;
 	plan->in_chunks = request->length == CTL_HTTP_LENGTH_UNKNOWN;
 	plan->expects = request->is_streamed && !request->is_old &&

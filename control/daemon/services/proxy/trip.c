@@ -270,14 +270,14 @@ static void forget_answer(struct ctl_trip *trip)
 /* @param idle_ns  how long a connection may have been idle; 0: make a new one. */
 static bool reconnect(struct ctl_trip *trip, qr_ns idle_ns, struct ctl_channel_wait wait)
 {
-	const struct ctl_proxy *proxy = trip->daemon->proxy;
+	struct ctl_dock *dock = trip->daemon->proxy->dock;
 	const struct ctl_instance *instance = trip->balance.instance;
 
 	ctl_upstream_close(trip->upstream);
 	forget_answer(trip);
-	trip->upstream = idle_ns > 0 ? ctl_dock_take(proxy->dock, instance, idle_ns) : NULL;
+	trip->upstream = idle_ns > 0 ? ctl_dock_take(dock, instance, idle_ns) : NULL;
 	if (trip->upstream == NULL)
-		trip->upstream = ctl_dial(proxy->dialer, instance, wait, &trip->failure);
+		trip->upstream = ctl_dial(trip->daemon, instance, wait, &trip->failure);
 	return trip->upstream != NULL;
 }
 

@@ -16,11 +16,6 @@
 /* Bytes of a chunked body for an instance that takes no chunks. */
 #define CTL_TRIP_COLLECTED_MAX ((size_t)1 << 20)
 
-struct ctl_proxy {
-	struct ctl_dialer *dialer;
-	struct ctl_dock *dock;
-};
-
 /** What is to be sent, and how long it may take. */
 struct ctl_trip_plan {
 	char service[CTL_SERVICE_NAME_MAX + 1];
