@@ -147,12 +147,10 @@ static bool has_passwords(const struct ctl_http_call *call)
 
 void ctl_oauth_get_login(const struct ctl_http_call *call)
 {
-	struct seal_keyring ring;
-	bool has_key = ctl_gate_keyring(call->daemon->gate, &ring);
+	bool has_key = ctl_gate_has_key(call->daemon->gate);
 	json_t *unreachable = json_array();
 	json_t *providers;
 
-	seal_wipe(&ring, sizeof(ring));
 	if (has_key)
 		ctl_oauth_try_to_catch_up(call);
 	providers = has_key ? external_providers(call, unreachable) : json_array();

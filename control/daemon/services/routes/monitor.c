@@ -9,6 +9,7 @@
 #include "control/daemon/gate/gate.h"
 #include "control/daemon/http/text.h"
 #include "control/daemon/services/catalog/catalog.h"
+#include "control/daemon/services/routes/internal.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 
@@ -21,13 +22,8 @@
 
 static bool admit(const struct ctl_http_call *call, const char *service)
 {
-	struct ctl_registry_refusal refusal;
-
-	if (service != NULL && !ctl_service_check_name(service, &refusal)) {
-		ctl_api_refuse(call->answer, 400, refusal.problem, refusal.detail);
-		return false;
-	}
-	return ctl_gate_require(call, CTL_RULE_SERVICE_READ, service);
+	return (service == NULL || ctl_services_check_names(service, NULL, call->answer)) &&
+	       ctl_gate_require(call, CTL_RULE_SERVICE_READ, service);
 }
 
 /* ---- the report ---- */
@@ -68,9 +64,7 @@ void ctl_monitor_answer(const struct ctl_http_call *call, const char *service)
 	scope.depth = service != NULL ? CTL_SURVEY_ALL : CTL_SURVEY_FAILING;
 	survey = ctl_survey_take(call->daemon->balance, &scope);
 	if (service != NULL && survey.count == 0) {
-		ctl_http_problem(call->answer, 404, "no-such-service",
-				 "GET /v1/services lists the services", "there is no service '%s'",
-				 service);
+		ctl_services_no_service(call->answer, service);
 	} else {
 		call->answer->json = report(call->daemon, &survey);
 	}

@@ -4,7 +4,7 @@
  */
 #include "control/daemon/services/simple/soap.h"
 
-#include "consensus/base/assert.h"
+#include "control/daemon/api/api.h"
 
 #include <stdlib.h>
 
@@ -18,27 +18,6 @@
 	X(TEXT, detail, "The cause", 0)                                                            \
 	X(TEXT, next, "The next step", 0)
 static const struct ctl_resource problem_resource = CTL_RESOURCE("Problem", PROBLEM);
-
-struct document {
-	FILE *out;
-	char *text;
-	size_t size_bytes;
-};
-
-static void begin(struct document *document)
-{
-	document->out = open_memstream(&document->text, &document->size_bytes);
-	QR_ASSERT(document->out != NULL);
-	fputs(DECLARATION, document->out);
-}
-
-static char *end(struct document *document)
-{
-	bool is_whole = fclose(document->out) == 0;
-
-	QR_ASSERT(is_whole);
-	return document->text;
-}
 
 /* ---- text ---- */
 
@@ -120,40 +99,42 @@ static void write_members(FILE *out, const struct ctl_resource *resource, const 
 	}
 }
 
-#define OPEN_BODY "<soap:Envelope xmlns:soap=\"" CTL_SOAP_ENVELOPE "\"><soap:Body>"
+#define OPEN_BODY DECLARATION "<soap:Envelope xmlns:soap=\"" CTL_SOAP_ENVELOPE "\"><soap:Body>"
 #define CLOSE_BODY "</soap:Body></soap:Envelope>\n"
 
 char *ctl_soap_response(const struct ctl_soap_operation *operation, const json_t *result)
 {
-	struct document document;
+	size_t size_bytes;
+	char *text;
+	FILE *out = ctl_api_text_open(&text, &size_bytes);
 
-	begin(&document);
-	fprintf(document.out, OPEN_BODY "<%sResponse xmlns=\"" CTL_SOAP_NAMESPACE "\">",
-		operation->name);
-	write_members(document.out, operation->response, result);
-	fprintf(document.out, "</%sResponse>" CLOSE_BODY, operation->name);
-	return end(&document);
+	fprintf(out, OPEN_BODY "<%sResponse xmlns=\"" CTL_SOAP_NAMESPACE "\">", operation->name);
+	write_members(out, operation->response, result);
+	fprintf(out, "</%sResponse>" CLOSE_BODY, operation->name);
+	ctl_api_text_close(out);
+	return text;
 }
 
 char *ctl_soap_fault(const char *fault, const json_t *problem)
 {
-	struct document document;
+	size_t size_bytes;
+	char *text;
+	FILE *out = ctl_api_text_open(&text, &size_bytes);
 
-	begin(&document);
-	fprintf(document.out, OPEN_BODY "<soap:Fault><faultcode>soap:%s</faultcode><faultstring>",
-		fault);
-	write_text(document.out, ctl_json_word(problem, "detail"));
-	fputs("; ", document.out);
-	write_text(document.out, ctl_json_word(problem, "next"));
-	fputs("</faultstring>", document.out);
+	fprintf(out, OPEN_BODY "<soap:Fault><faultcode>soap:%s</faultcode><faultstring>", fault);
+	write_text(out, ctl_json_word(problem, "detail"));
+	fputs("; ", out);
+	write_text(out, ctl_json_word(problem, "next"));
+	fputs("</faultstring>", out);
 	/* Only a fault of the body has a detail: SOAP 1.1 §4.4. */
 	if (strcmp(fault, "Client") == 0 || strcmp(fault, "Server") == 0) {
-		fputs("<detail><Problem xmlns=\"" CTL_SOAP_NAMESPACE "\">", document.out);
-		write_members(document.out, &problem_resource, problem);
-		fputs("</Problem></detail>", document.out);
+		fputs("<detail><Problem xmlns=\"" CTL_SOAP_NAMESPACE "\">", out);
+		write_members(out, &problem_resource, problem);
+		fputs("</Problem></detail>", out);
 	}
-	fputs("</soap:Fault>" CLOSE_BODY, document.out);
-	return end(&document);
+	fputs("</soap:Fault>" CLOSE_BODY, out);
+	ctl_api_text_close(out);
+	return text;
 }
 
 /* ---- the WSDL ---- */
@@ -251,12 +232,12 @@ static void write_each(FILE *out, const struct ctl_soap_operation *operations, c
 
 char *ctl_soap_wsdl(const struct ctl_soap_operation *operations, const char *url)
 {
-	struct document document;
-	FILE *out;
+	size_t size_bytes;
+	char *text;
+	FILE *out = ctl_api_text_open(&text, &size_bytes);
 
-	begin(&document);
-	out = document.out;
-	fputs("<definitions name=\"Quorate\" targetNamespace=\"" CTL_SOAP_NAMESPACE "\"\n"
+	fputs(DECLARATION
+	      "<definitions name=\"Quorate\" targetNamespace=\"" CTL_SOAP_NAMESPACE "\"\n"
 	      "  xmlns=\"http://schemas.xmlsoap.org/wsdl/\" xmlns:q=\"" CTL_SOAP_NAMESPACE "\"\n"
 	      "  xmlns:soap=\"http://schemas.xmlsoap.org/wsdl/soap/\"\n"
 	      "  xmlns:xsd=\"http://www.w3.org/2001/XMLSchema\">\n",
@@ -292,5 +273,6 @@ char *ctl_soap_wsdl(const struct ctl_soap_operation *operations, const char *url
 	      out);
 	write_text(out, url);
 	fputs("\"/></port>\n </service>\n</definitions>\n", out);
-	return end(&document);
+	ctl_api_text_close(out);
+	return text;
 }
