@@ -7,6 +7,7 @@
 #include "control/daemon/services/routes/internal.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/percent.h"
+#include "control/shared/registry/order.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>
@@ -82,8 +83,7 @@ static void turn_pages(const struct ctl_registry *registry, const struct ctl_loo
 	size_t at = 0;
 
 	for (uint32_t i = 0; service != NULL && i < service->counts[CTL_INSTANCE_ANY]; i++) {
-		const struct ctl_instance *instance =
-			ctl_registry_instance_at(service, CTL_INSTANCE_ANY, i);
+		const struct ctl_instance *instance = ctl_order_at(service->instances, i);
 
 		if (!is_wanted(lookup, instance))
 			continue;

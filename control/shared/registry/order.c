@@ -206,25 +206,24 @@ void *ctl_order_find(const struct ctl_order *root, struct ctl_order_key key)
 	return root != NULL ? root->item : NULL;
 }
 
-void *ctl_order_at(const struct ctl_order *root, enum ctl_order_part part, uint32_t position)
+void *ctl_order_at(const struct ctl_order *root, uint32_t position)
 {
 	while (root != NULL) {
-		uint32_t before = ctl_order_count(root->child[LEFT], part);
+		uint32_t before = ctl_order_count(root->child[LEFT], CTL_ORDER_ALL);
 
 		if (position < before) {
 			root = root->child[LEFT];
-		} else if (position == before && is_in(root, part)) {
+		} else if (position == before) {
 			return root->item;
 		} else {
-			position -= before + is_in(root, part);
+			position -= before + 1;
 			root = root->child[RIGHT];
 		}
 	}
 	return NULL;
 }
 
-uint32_t ctl_order_after(const struct ctl_order *root, enum ctl_order_part part,
-			 struct ctl_order_key key)
+uint32_t ctl_order_after(const struct ctl_order *root, struct ctl_order_key key)
 {
 	uint32_t position = 0;
 
@@ -232,7 +231,7 @@ uint32_t ctl_order_after(const struct ctl_order *root, enum ctl_order_part part,
 		bool is_passed = compare(key, root) >= 0;
 
 		if (is_passed)
-			position += ctl_order_count(root->child[LEFT], part) + is_in(root, part);
+			position += ctl_order_count(root->child[LEFT], CTL_ORDER_ALL) + 1;
 		root = root->child[is_passed];
 	}
 	return position;

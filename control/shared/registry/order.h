@@ -32,10 +32,9 @@ void ctl_order_clear(struct ctl_order **root, void (*drop)(void *item));
 
 uint32_t ctl_order_count(const struct ctl_order *root, enum ctl_order_part part);
 /** NULL: past the last. */
-void *ctl_order_at(const struct ctl_order *root, enum ctl_order_part part, uint32_t position);
-/** How many items of the part have this key or an earlier one. */
-uint32_t ctl_order_after(const struct ctl_order *root, enum ctl_order_part part,
-			 struct ctl_order_key key);
+void *ctl_order_at(const struct ctl_order *root, uint32_t position);
+/** How many items have this key or an earlier one. */
+uint32_t ctl_order_after(const struct ctl_order *root, struct ctl_order_key key);
 
 /** It is valid until the set changes. */
 struct ctl_order_cursor {

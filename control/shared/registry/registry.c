@@ -269,13 +269,12 @@ const struct ctl_registry_service *ctl_registry_find(const struct ctl_registry *
 const struct ctl_registry_service *ctl_registry_at(const struct ctl_registry *registry,
 						   uint32_t position)
 {
-	return ctl_order_at(registry->services, CTL_ORDER_ALL, position);
+	return ctl_order_at(registry->services, position);
 }
 
 uint32_t ctl_registry_after(const struct ctl_registry *registry, const char *name)
 {
-	return name != NULL ? ctl_order_after(registry->services, CTL_ORDER_ALL, name_key(name))
-			    : 0;
+	return name != NULL ? ctl_order_after(registry->services, name_key(name)) : 0;
 }
 
 const struct ctl_instance *ctl_registry_instance(const struct ctl_registry *registry,
@@ -284,13 +283,6 @@ const struct ctl_instance *ctl_registry_instance(const struct ctl_registry *regi
 	const struct ctl_registry_service *found = ctl_registry_find(registry, service);
 
 	return found != NULL ? ctl_order_find(found->instances, id_key(id)) : NULL;
-}
-
-const struct ctl_instance *ctl_registry_instance_at(const struct ctl_registry_service *service,
-						    enum ctl_instance_health health,
-						    uint32_t position)
-{
-	return ctl_order_at(service->instances, (enum ctl_order_part)health, position);
 }
 
 bool ctl_registry_walk(const struct ctl_registry_service *service, enum ctl_instance_health health,

@@ -135,10 +135,6 @@ uint32_t ctl_registry_after(const struct ctl_registry *registry, const char *nam
 /** NULL: there is none. */
 const struct ctl_instance *ctl_registry_instance(const struct ctl_registry *registry,
 						 const char *service, const char *id);
-/** Those of one health, or of any, in the order of their ids' bytes. NULL: past the last. */
-const struct ctl_instance *ctl_registry_instance_at(const struct ctl_registry_service *service,
-						    enum ctl_instance_health health,
-						    uint32_t position);
 
 /** @return whether to continue. */
 typedef bool ctl_registry_visit(const struct ctl_instance *instance, void *context);

@@ -34,14 +34,17 @@ static void compare(const struct ctl_order *root, enum ctl_order_part part, unsi
 
 		if (place->is_there &&
 		    (part == CTL_ORDER_ALL || place->is_marked == (part == CTL_ORDER_MARKED))) {
-			assert_ptr_equal(ctl_order_at(root, part, position++), place);
+			if (part == CTL_ORDER_ALL)
+				assert_ptr_equal(ctl_order_at(root, position), place);
+			position++;
 			if (i > behind)
 				assert_ptr_equal(ctl_order_next(&cursor), place);
 		}
-		assert_int_equal(ctl_order_after(root, part, key_of(place)), position);
+		if (part == CTL_ORDER_ALL)
+			assert_int_equal(ctl_order_after(root, key_of(place)), position);
 	}
 	assert_null(ctl_order_next(&cursor));
-	assert_null(ctl_order_at(root, part, position));
+	assert_null(ctl_order_at(root, ctl_order_count(root, CTL_ORDER_ALL)));
 	assert_int_equal(ctl_order_count(root, part), position);
 }
 

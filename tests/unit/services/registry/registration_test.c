@@ -3,6 +3,7 @@
  */
 #include "consensus/base/prng.h"
 #include "control/shared/base/json.h"
+#include "control/shared/registry/order.h"
 #include "tests/unit/services/registry/rig.h"
 #include "tests/unit/unit.h"
 
@@ -268,8 +269,7 @@ static void daemons_share_evenly_and_keep_theirs(void **state)
 		(void)registry_rig_apply(
 			registry, CTL_RECORD_REGISTER, NULL, "ada",
 			JSON("{'instances':[{" AT "'service':'s','id':'%05u'}]}", i));
-		instance =
-			ctl_registry_instance_at(ctl_registry_at(registry, 0), CTL_INSTANCE_ANY, i);
+		instance = ctl_order_at(ctl_registry_at(registry, 0)->instances, i);
 		node = ctl_instance_assigned(instance, five);
 		counts[node]++;
 		assert_true(node == 3 ||

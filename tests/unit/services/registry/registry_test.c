@@ -263,10 +263,10 @@ static void lookups_are_ordered(void **state)
 	service = ctl_registry_at(registry, 1);
 	assert_true(service->created == 1 && service->index == 5);
 	assert_memory_equal(service->counts, ((uint32_t[]){3, 2, 5}), sizeof(service->counts));
-	assert_string_equal(ctl_registry_instance_at(service, CTL_INSTANCE_CRITICAL, 1)->id, "d");
+	assert_false(ctl_registry_walk(service, CTL_INSTANCE_CRITICAL, NULL, note_id, &ids));
 	assert_true(ctl_registry_walk(service, CTL_INSTANCE_PASSING, "a", note_id, &ids));
 	assert_false(ctl_registry_walk_all(registry, note_id, &ids));
-	assert_string_equal(ids, "cexabcd");
+	assert_string_equal(ids, "bdcexabcd");
 	free(ids);
 }
 
