@@ -99,12 +99,8 @@ static void describe(struct kafka_task *task)
 bool kafka_describe_acls(struct kafka_request *request, struct kafka_describe_acls_request *in,
 			 struct kafka_describe_acls_response *out)
 {
-	const struct kafka_outcome *outcome = kafka_tasks_run_one(request, describe);
-
 	(void)in;
-	if (outcome != NULL)
-		KAFKA_INHERIT(out, outcome);
-	return outcome != NULL;
+	return kafka_tasks_run_one(KAFKA_TASK(request, describe, out));
 }
 
 /* ---- changing ---- */
@@ -197,14 +193,15 @@ static void create(struct kafka_task *task)
 bool kafka_create_acls(struct kafka_request *request, struct kafka_create_acls_request *in,
 		       struct kafka_create_acls_response *out)
 {
-	const struct kafka_outcome *outcome;
+	struct kafka_outcome *outcome = &kafka_tasks_of(request)->outcome;
 
-	if (request->state == NULL)
+	if (out->results.at == NULL)
 		KAFKA_LIST_TAKE(&request->pool, &out->results, in->acls.count);
-	outcome = kafka_tasks_run_one(request, create);
-	for (uint32_t a = 0; outcome != NULL && a < in->acls.count; a++)
+	if (!kafka_tasks_run_one(KAFKA_TASK(request, create, outcome)))
+		return false;
+	for (uint32_t a = 0; a < in->acls.count; a++)
 		KAFKA_INHERIT(&out->results.at[a], outcome);
-	return outcome != NULL;
+	return true;
 }
 
 static void revoke_matches(struct kafka_task *task)
@@ -240,15 +237,15 @@ static void revoke_matches(struct kafka_task *task)
 bool kafka_delete_acls(struct kafka_request *request, struct kafka_delete_acls_request *in,
 		       struct kafka_delete_acls_response *out)
 {
-	const struct kafka_outcome *outcome;
+	struct kafka_outcome *outcome = &kafka_tasks_of(request)->outcome;
 
-	if (request->state == NULL)
+	if (out->results.at == NULL)
 		KAFKA_LIST_TAKE(&request->pool, &out->results, in->filters.count);
-	outcome = kafka_tasks_run_one(request, revoke_matches);
-	for (uint32_t f = 0; outcome != NULL && outcome->error != KAFKA_OK && f < in->filters.count;
-	     f++) {
+	if (!kafka_tasks_run_one(KAFKA_TASK(request, revoke_matches, outcome)))
+		return false;
+	for (uint32_t f = 0; outcome->error != KAFKA_OK && f < in->filters.count; f++) {
 		out->results.at[f] = (struct kafka_deleted_acls){.error = outcome->error,
 								 .message = outcome->message};
 	}
-	return outcome != NULL;
+	return true;
 }

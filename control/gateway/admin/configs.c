@@ -97,12 +97,10 @@ static void begin_descriptions(struct kafka_request *request,
 			       const struct kafka_describe_configs_request *in,
 			       struct kafka_describe_configs_response *out)
 {
-	struct kafka_config_described *outcome;
+	struct kafka_outcome *outcome = &kafka_tasks_of(request)->outcome;
 	bool has_topic = false;
 
-	/* The element after the last holds the outcome of the task. */
-	KAFKA_LIST_TAKE(&request->pool, &out->resources, in->resources.count + 1);
-	outcome = &out->resources.at[--out->resources.count];
+	KAFKA_LIST_TAKE(&request->pool, &out->resources, in->resources.count);
 	for (uint32_t r = 0; r < in->resources.count; r++) {
 		struct kafka_config_described *result = &out->resources.at[r];
 		struct kafka_task task = KAFKA_TASK(request, NULL, result);
@@ -125,19 +123,13 @@ bool kafka_describe_configs(struct kafka_request *request,
 			    struct kafka_describe_configs_request *in,
 			    struct kafka_describe_configs_response *out)
 {
-	if (kafka_tasks_await_topics(request))
-		return false;
-	if (out->resources.at == NULL)
+	if (kafka_tasks_begin(request))
 		begin_descriptions(request, in, out);
 	if (!kafka_tasks_run(request))
 		return false;
 	for (uint32_t r = 0; r < out->resources.count; r++) {
-		struct kafka_config_described *result = &out->resources.at[r];
-
-		if (result->type == TOPIC && result->error == KAFKA_OK) {
-			result->error = out->resources.at[out->resources.count].error;
-			result->message = out->resources.at[out->resources.count].message;
-		}
+		if (out->resources.at[r].type == TOPIC)
+			KAFKA_INHERIT(&out->resources.at[r], &kafka_tasks_of(request)->outcome);
 	}
 	return true;
 }
@@ -174,9 +166,7 @@ static void replace_settings(struct kafka_task *task)
 bool kafka_alter_configs(struct kafka_request *request, struct kafka_alter_configs_request *in,
 			 struct kafka_alter_configs_response *out)
 {
-	if (kafka_tasks_await_topics(request))
-		return false;
-	if (out->resources.at == NULL) {
+	if (kafka_tasks_begin(request)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->resources, in->resources.count);
 		for (uint32_t r = 0; r < in->resources.count; r++) {
 			const struct kafka_config_values *wanted = &in->resources.at[r];
@@ -212,9 +202,7 @@ bool kafka_incremental_alter_configs(struct kafka_request *request,
 				     struct kafka_incremental_alter_configs_request *in,
 				     struct kafka_incremental_alter_configs_response *out)
 {
-	if (kafka_tasks_await_topics(request))
-		return false;
-	if (out->resources.at == NULL) {
+	if (kafka_tasks_begin(request)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->resources, in->resources.count);
 		for (uint32_t r = 0; r < in->resources.count; r++) {
 			const struct kafka_config_edits *wanted = &in->resources.at[r];

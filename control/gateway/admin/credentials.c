@@ -69,15 +69,10 @@ bool kafka_describe_credentials(struct kafka_request *request,
 				struct kafka_describe_credentials_request *in,
 				struct kafka_describe_credentials_response *out)
 {
-	const struct kafka_outcome *outcome;
-
 	(void)in;
 	if (kafka_subject(request)[0] == '\0') /* tools list the users of an open cluster too */
 		return true;
-	outcome = kafka_tasks_run_one(request, describe);
-	if (outcome != NULL)
-		KAFKA_INHERIT(out, outcome);
-	return outcome != NULL;
+	return kafka_tasks_run_one(KAFKA_TASK(request, describe, out));
 }
 
 /* ---- altering ---- */
@@ -176,9 +171,9 @@ bool kafka_alter_credentials(struct kafka_request *request,
 			     struct kafka_alter_credentials_response *out)
 {
 	uint32_t count = in->deletions.count + in->upsertions.count;
-	const struct kafka_outcome *outcome;
+	struct kafka_outcome *outcome = &kafka_tasks_of(request)->outcome;
 
-	if (request->state == NULL) { /* each name gets one result */
+	if (out->users.at == NULL) { /* each name gets one result */
 		json_t *seen = json_object();
 
 		out->users.at = kafka_pool_take(&request->pool, count, sizeof(*out->users.at));
@@ -192,8 +187,9 @@ bool kafka_alter_credentials(struct kafka_request *request,
 		}
 		json_decref(seen);
 	}
-	outcome = kafka_tasks_run_one(request, alter);
-	for (uint32_t u = 0; outcome != NULL && u < out->users.count; u++)
+	if (!kafka_tasks_run_one(KAFKA_TASK(request, alter, outcome)))
+		return false;
+	for (uint32_t u = 0; u < out->users.count; u++)
 		KAFKA_INHERIT(&out->users.at[u], outcome);
-	return outcome != NULL;
+	return true;
 }

@@ -160,9 +160,7 @@ bool kafka_create_topics(struct kafka_request *request, struct kafka_create_topi
 	const struct kafka_topics *topics = &request->gateway->topics;
 
 	kafka_request_set_timeout(request, in->timeout_ms);
-	if (kafka_tasks_await_topics(request))
-		return false;
-	if (out->topics.at == NULL) {
+	if (kafka_tasks_begin(request)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 		for (uint32_t t = 0; t < in->topics.count; t++) {
 			struct kafka_created_topic *result = &out->topics.at[t];
@@ -268,9 +266,7 @@ bool kafka_create_partitions(struct kafka_request *request,
 			     struct kafka_create_partitions_response *out)
 {
 	kafka_request_set_timeout(request, in->timeout_ms);
-	if (kafka_tasks_await_topics(request))
-		return false;
-	if (out->topics.at == NULL) {
+	if (kafka_tasks_begin(request)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 		for (uint32_t t = 0; t < in->topics.count; t++) {
 			struct kafka_task task = KAFKA_TASK(request, grow_log, &out->topics.at[t]);
@@ -329,9 +325,7 @@ bool kafka_delete_topics(struct kafka_request *request, struct kafka_delete_topi
 			 struct kafka_delete_topics_response *out)
 {
 	kafka_request_set_timeout(request, in->timeout_ms);
-	if (kafka_tasks_await_topics(request))
-		return false;
-	if (out->topics.at == NULL) {
+	if (kafka_tasks_begin(request)) {
 		/* Each version has only one of the two lists. */
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count + in->names.count);
 		for (uint32_t t = 0; t < out->topics.count; t++) {
@@ -417,9 +411,7 @@ bool kafka_delete_records(struct kafka_request *request, struct kafka_delete_rec
 			  struct kafka_delete_records_response *out)
 {
 	kafka_request_set_timeout(request, in->timeout_ms);
-	if (kafka_tasks_await_topics(request))
-		return false;
-	if (out->topics.at == NULL) {
+	if (kafka_tasks_begin(request)) {
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 		for (uint32_t t = 0; t < in->topics.count; t++)
 			queue_trims(request, &in->topics.at[t], &out->topics.at[t]);

@@ -125,12 +125,8 @@ bool kafka_describe_client_quotas(struct kafka_request *request,
 				  struct kafka_describe_client_quotas_request *in,
 				  struct kafka_describe_client_quotas_response *out)
 {
-	const struct kafka_outcome *outcome = kafka_tasks_run_one(request, describe);
-
 	(void)in;
-	if (outcome != NULL)
-		KAFKA_INHERIT(out, outcome);
-	return outcome != NULL;
+	return kafka_tasks_run_one(KAFKA_TASK(request, describe, out));
 }
 
 /* ---- altering ---- */
@@ -239,14 +235,15 @@ bool kafka_alter_client_quotas(struct kafka_request *request,
 			       struct kafka_alter_client_quotas_request *in,
 			       struct kafka_alter_client_quotas_response *out)
 {
-	const struct kafka_outcome *outcome;
+	struct kafka_outcome *outcome = &kafka_tasks_of(request)->outcome;
 
-	if (request->state == NULL)
+	if (out->entries.at == NULL)
 		KAFKA_LIST_TAKE(&request->pool, &out->entries, in->entries.count);
-	outcome = kafka_tasks_run_one(request, alter);
-	for (uint32_t e = 0; outcome != NULL && e < in->entries.count; e++) {
+	if (!kafka_tasks_run_one(KAFKA_TASK(request, alter, outcome)))
+		return false;
+	for (uint32_t e = 0; e < in->entries.count; e++) {
 		out->entries.at[e].entity = in->entries.at[e].entity;
 		KAFKA_INHERIT(&out->entries.at[e], outcome);
 	}
-	return outcome != NULL;
+	return true;
 }

@@ -24,9 +24,9 @@ struct items {
 	struct item at[];
 };
 
-static struct items *items_of(const struct kafka_request *request)
+static struct items *items_of(struct kafka_request *request)
 {
-	return ((struct kafka_tasks *)request->state)->context;
+	return kafka_tasks_of(request)->context;
 }
 
 static void begin_items(struct kafka_request *request, uint32_t topic_count, size_t count)
@@ -35,7 +35,7 @@ static void begin_items(struct kafka_request *request, uint32_t topic_count, siz
 		kafka_pool_take(&request->pool, 1, sizeof(*items) + count * sizeof(struct item));
 
 	items->topics.at = kafka_pool_take(&request->pool, topic_count, sizeof(*items->topics.at));
-	((struct kafka_tasks *)request->state)->context = items;
+	kafka_tasks_of(request)->context = items;
 }
 
 static void add_topic(struct kafka_request *request, struct qr_span name, uint32_t count)
@@ -146,21 +146,21 @@ bool kafka_list_partition_reassignments(struct kafka_request *request,
 					struct kafka_list_partition_reassignments_request *in,
 					struct kafka_list_partition_reassignments_response *out)
 {
-	const struct kafka_outcome *outcome;
+	struct kafka_outcome *outcome = &kafka_tasks_of(request)->outcome;
 
-	if (request->state == NULL) {
+	if (items_of(request) == NULL) {
 		json_t *table = kafka_sessions_assignments(request->gateway);
 
 		if (table == NULL)
 			return true;
 		json_decref(table);
-		(void)kafka_request_state(request, sizeof(struct kafka_tasks));
 		add_named(request, &in->topics);
 	}
-	outcome = kafka_tasks_run_one(request, list_moves);
-	if (outcome != NULL && (in->topics.is_null || outcome->error != KAFKA_REQUEST_TIMED_OUT))
+	if (!kafka_tasks_run_one(KAFKA_TASK(request, list_moves, outcome)))
+		return false;
+	if (in->topics.is_null || outcome->error != KAFKA_REQUEST_TIMED_OUT)
 		KAFKA_INHERIT(out, outcome);
-	return outcome != NULL;
+	return true;
 }
 
 /* ---- reassigning ---- */
@@ -227,13 +227,11 @@ bool kafka_alter_partition_reassignments(struct kafka_request *request,
 					 struct kafka_alter_partition_reassignments_request *in,
 					 struct kafka_alter_partition_reassignments_response *out)
 {
-	struct kafka_tasks *tasks = kafka_request_state(request, sizeof(*tasks));
+	const struct kafka_tasks *tasks = kafka_tasks_of(request);
 	size_t count = 0;
 
 	kafka_request_set_timeout(request, in->timeout_ms);
-	if (kafka_tasks_await_topics(request))
-		return false;
-	if (tasks->context == NULL) {
+	if (kafka_tasks_begin(request)) {
 		for (uint32_t t = 0; t < in->topics.count; t++)
 			count += in->topics.at[t].partitions.count;
 		begin_items(request, in->topics.count, count);
@@ -248,9 +246,8 @@ bool kafka_alter_partition_reassignments(struct kafka_request *request,
 			}
 		}
 	}
-	if (kafka_tasks_run_one(request, reassign) == NULL)
+	if (!kafka_tasks_run_one(KAFKA_TASK(request, reassign, out)))
 		return false;
-	KAFKA_INHERIT(out, &tasks->outcome);
 	out->may_resize = in->may_resize;
 	out->topics = items_of(request)->topics;
 	return !items_of(request)->has_changes ||
@@ -297,15 +294,12 @@ static void elect(struct kafka_task *task)
 bool kafka_elect_leaders(struct kafka_request *request, struct kafka_elect_leaders_request *in,
 			 struct kafka_elect_leaders_response *out)
 {
-	const struct kafka_outcome *outcome;
+	struct kafka_outcome *outcome = &kafka_tasks_of(request)->outcome;
 
 	kafka_request_set_timeout(request, in->timeout_ms);
-	if (kafka_tasks_await_topics(request))
-		return false;
-	if (items_of(request) == NULL)
+	if (kafka_tasks_begin(request))
 		add_named(request, &in->topics);
-	outcome = kafka_tasks_run_one(request, elect);
-	if (outcome == NULL)
+	if (!kafka_tasks_run_one(KAFKA_TASK(request, elect, outcome)))
 		return false;
 	out->error = outcome->error;
 	out->topics = items_of(request)->topics;

@@ -85,7 +85,6 @@ bool kafka_describe_log_dirs(struct kafka_request *request,
 {
 	(void)in;
 	if (request->state == NULL) {
-		(void)kafka_request_state(request, sizeof(struct kafka_tasks));
 		KAFKA_LIST_TAKE(&request->pool, &out->directories, 1);
 		out->directories.at->name = kafka_text(DIRECTORY);
 		kafka_task_queue(&(struct kafka_task){.request = request,

@@ -144,19 +144,20 @@ json_t *kafka_task_list_logs(struct kafka_task *task)
 
 /* ---- queueing ---- */
 
-bool kafka_tasks_await_topics(struct kafka_request *request)
+bool kafka_tasks_begin(struct kafka_request *request)
 {
-	struct kafka_tasks *tasks = kafka_request_state(request, sizeof(*tasks));
+	struct kafka_tasks *tasks = kafka_tasks_of(request);
 	int error;
 
 	if (tasks->has_looked)
 		return false;
 	error = dp_lookup_all(request->gateway->client, &tasks->lookup, DP_DEPTH_ALL);
-	if (error == QUORATE_AGAIN && kafka_request_may_wait(request, QR_SECOND))
-		return true;
+	tasks->is_looking = error == QUORATE_AGAIN && kafka_request_may_wait(request, QR_SECOND);
+	if (tasks->is_looking)
+		return false;
 	tasks->has_looked = true;
 	tasks->is_current = error == QUORATE_OK && request->gateway->topics.is_known;
-	return false;
+	return true;
 }
 
 const struct kafka_topic *kafka_task_find(struct kafka_task *task, enum seal_right right,
@@ -190,7 +191,7 @@ const struct kafka_topic *kafka_task_find(struct kafka_task *task, enum seal_rig
 void kafka_task_queue(struct kafka_task *task)
 {
 	static const char twice[] = "the request names this topic twice";
-	struct kafka_tasks *tasks = task->request->state;
+	struct kafka_tasks *tasks = kafka_tasks_of(task->request);
 	const struct dp_cluster_view view = dp_admin_view(task->request->gateway->client);
 	struct kafka_task **place = &tasks->first;
 
@@ -293,6 +294,8 @@ bool kafka_tasks_run(struct kafka_request *request)
 	struct kafka_gateway *gateway = request->gateway;
 	struct kafka_tasks *tasks = request->state;
 
+	if (tasks->is_looking)
+		return false;
 	if (tasks->first != NULL && tasks->performed_ns == 0) {
 		tasks->lookup = (struct dp_lookup_state){0};
 		tasks->start_ns = START_NS;
@@ -315,15 +318,13 @@ bool kafka_tasks_run(struct kafka_request *request)
 	return false;
 }
 
-const struct kafka_outcome *kafka_tasks_run_one(struct kafka_request *request,
-						void (*perform)(struct kafka_task *task))
+bool kafka_tasks_run_one(struct kafka_task task)
 {
-	struct kafka_tasks *tasks = kafka_request_state(request, sizeof(*tasks));
-	struct kafka_task task = KAFKA_TASK(request, perform, &tasks->outcome);
+	const struct kafka_tasks *tasks = kafka_tasks_of(task.request);
 
 	task.is_of_cluster = true;
 	task.invalid = KAFKA_INVALID_REQUEST;
-	if (tasks->count == 0)
+	if (tasks->count == 0 && !tasks->is_looking)
 		kafka_task_queue(&task);
-	return kafka_tasks_run(request) ? &tasks->outcome : NULL;
+	return kafka_tasks_run(task.request);
 }

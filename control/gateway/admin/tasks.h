@@ -48,13 +48,14 @@ struct kafka_task {
 /** The state of a request with tasks. */
 struct kafka_tasks {
 	struct dp_lookup_state lookup;
+	bool is_looking; /* kafka_tasks_begin waits for the index of topics */
 	bool has_looked;
 	bool is_current; /* the index is newer than the request */
 	struct kafka_task *first;
 	struct kafka_task *unstarted;
 	pthread_mutex_t lock; /* held by the thread that uses the request */
 	uint32_t count;
-	struct kafka_outcome outcome; /* of kafka_tasks_run_one */
+	struct kafka_outcome outcome; /* of a task that serves many results */
 	void *context;		      /* what the handler has prepared for that task */
 	qr_ns start_ns;		      /* the request's age after which no task starts */
 	qr_ns performed_ns;	      /* 0: the worker has not ended */
@@ -63,8 +64,13 @@ struct kafka_tasks {
 
 /* ---- in the handler ---- */
 
-/** Renew the index of topics once. Returns true while the handler must wait for that. */
-bool kafka_tasks_await_topics(struct kafka_request *request);
+static inline struct kafka_tasks *kafka_tasks_of(struct kafka_request *request)
+{
+	return kafka_request_state(request, sizeof(struct kafka_tasks));
+}
+
+/** Renew the index of topics. Returns true only once: when the handler should queue its tasks. */
+bool kafka_tasks_begin(struct kafka_request *request);
 /** Check the right, and set the task's log. Returns NULL after it has failed the task. */
 const struct kafka_topic *kafka_task_find(struct kafka_task *task, enum seal_right right,
 					  struct qr_span name);
@@ -72,9 +78,8 @@ const struct kafka_topic *kafka_task_find(struct kafka_task *task, enum seal_rig
 void kafka_task_queue(struct kafka_task *task);
 /** Returns true when all tasks have ended. */
 bool kafka_tasks_run(struct kafka_request *request);
-/** Run the whole request as one task. Returns NULL until that task has ended. */
-const struct kafka_outcome *kafka_tasks_run_one(struct kafka_request *request,
-						void (*perform)(struct kafka_task *task));
+/** Run the whole request as one task. Returns true when that task has ended. */
+bool kafka_tasks_run_one(struct kafka_task task);
 /** Queue the creation of a topic with the defaults, if the subject may create it. In logs.c. */
 void kafka_tasks_create_topic(struct kafka_request *request, struct qr_span name);
 

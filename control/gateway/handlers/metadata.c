@@ -219,7 +219,7 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 		return false;
 	if (request->state != NULL || !knows_topics(gateway, in) ||
 	    gateway->now_ns >= topics->renewed_ns + FRESH_NS) {
-		struct kafka_tasks *tasks = kafka_request_state(request, sizeof(*tasks));
+		struct kafka_tasks *tasks = kafka_tasks_of(request);
 
 		if (!renew(request, in, tasks))
 			return false;
