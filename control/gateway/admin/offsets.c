@@ -278,25 +278,22 @@ static int16_t check_topics(struct deletion *deletion, const struct kafka_offset
 	return error;
 }
 
-static void add_topic(struct deletion *deletion, const struct kafka_named_partitions *wanted,
+static void add_topic(struct deletion *deletion, const struct kafka_wanted_topic *wanted,
 		      int16_t error, struct kafka_committed_topic *result)
 {
 	struct kafka_request *request = deletion->fanout->request;
 	const struct kafka_topic *topic =
 		kafka_topics_find(&request->gateway->topics, wanted->name);
 
-	result->name = wanted->name;
-	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
-	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+	kafka_results_init(request, wanted, error, result);
+	for (uint32_t p = 0; error == KAFKA_OK && p < wanted->partitions.count; p++) {
 		struct kafka_committed_partition *deleted = &result->partitions.at[p];
 		const struct quorate_partition *partition =
-			kafka_topic_partition(topic, wanted->partitions.at[p].value);
+			kafka_topic_partition(topic, deleted->index);
 
-		deleted->index = wanted->partitions.at[p].value;
-		deleted->error = error;
-		if (error == KAFKA_OK && partition == NULL) {
+		if (partition == NULL) {
 			deleted->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-		} else if (error == KAFKA_OK) {
+		} else {
 			kafka_fanout_add(deletion->fanout, partition, NULL, &deleted->error);
 		}
 	}
@@ -307,14 +304,9 @@ bool kafka_offset_delete(struct kafka_request *request, struct kafka_offset_dele
 {
 	struct deletion *deletion = deletion_of(request, KAFKA_GROUP_SUBSCRIBED_TO_TOPIC);
 
-	for (uint32_t t = 0; deletion->errors == NULL && t < in->topics.count; t++) {
-		for (uint32_t p = 0; p < in->topics.at[t].partitions.count; p++) {
-			if (kafka_request_awaits(request, in->topics.at[t].name,
-						 in->topics.at[t].partitions.at[p].value))
-				return false;
-		}
-	}
 	if (deletion->errors == NULL) {
+		if (kafka_request_awaits_any(request, &in->topics))
+			return false;
 		deletion->group = in->group;
 		deletion->errors =
 			kafka_pool_take(&request->pool, in->topics.count, sizeof(int16_t));

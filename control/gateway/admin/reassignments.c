@@ -75,8 +75,7 @@ static struct item *add_item(struct kafka_request *request, int32_t index)
 }
 
 /** A null list means all partitions. */
-static void add_named(struct kafka_request *request,
-		      const struct kafka_named_partitions_list *named)
+static void add_named(struct kafka_request *request, const struct kafka_wanted_topic_list *named)
 {
 	const struct kafka_topics *topics = &request->gateway->topics;
 	size_t count = 0;

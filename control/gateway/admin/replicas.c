@@ -68,7 +68,7 @@ static void describe_directory(struct kafka_task *task)
 	     at = json_object_iter_next(logs, at))
 		add_log(task, json_object_iter_value(at), NULL);
 	for (uint32_t t = 0; t < in->topics.count; t++) {
-		const struct kafka_named_partitions *wanted = &in->topics.at[t];
+		const struct kafka_wanted_topic *wanted = &in->topics.at[t];
 
 		add_log(task,
 			json_object_getn(logs, (const char *)wanted->name.data,
@@ -106,21 +106,13 @@ bool kafka_alter_replica_log_dirs(struct kafka_request *request,
 		count += in->directories.at[d].topics.count;
 	out->topics.at = kafka_pool_take(&request->pool, count, sizeof(*out->topics.at));
 	for (uint32_t d = 0; d < in->directories.count; d++) {
-		bool exists = kafka_is_same(in->directories.at[d].name, kafka_text(DIRECTORY));
+		const struct kafka_target_dir *directory = &in->directories.at[d];
+		bool exists = kafka_is_same(directory->name, kafka_text(DIRECTORY));
 
-		for (uint32_t t = 0; t < in->directories.at[d].topics.count; t++) {
-			const struct kafka_named_partitions *wanted =
-				&in->directories.at[d].topics.at[t];
-			struct kafka_committed_topic *topic = &out->topics.at[out->topics.count++];
-
-			topic->name = wanted->name;
-			KAFKA_LIST_TAKE(&request->pool, &topic->partitions,
-					wanted->partitions.count);
-			for (uint32_t p = 0; p < wanted->partitions.count; p++) {
-				topic->partitions.at[p].index = wanted->partitions.at[p].value;
-				topic->partitions.at[p].error =
-					exists ? KAFKA_OK : KAFKA_LOG_DIR_NOT_FOUND;
-			}
+		for (uint32_t t = 0; t < directory->topics.count; t++) {
+			kafka_results_init(request, &directory->topics.at[t],
+					   exists ? KAFKA_OK : KAFKA_LOG_DIR_NOT_FOUND,
+					   &out->topics.at[out->topics.count++]);
 		}
 	}
 	return true;

@@ -140,3 +140,30 @@ bool kafka_request_awaits_any(struct kafka_request *request,
 	}
 	return false;
 }
+
+void kafka_results_init(struct kafka_request *request, const struct kafka_wanted_topic *wanted,
+			int16_t error, struct kafka_committed_topic *result)
+{
+	result->name = wanted->name;
+	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
+	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+		result->partitions.at[p].index = wanted->partitions.at[p].value;
+		result->partitions.at[p].error = error;
+	}
+}
+
+bool kafka_results_replace(const struct kafka_committed_topic_list *topics, int16_t from,
+			   int16_t to)
+{
+	bool is_found = false;
+
+	for (uint32_t t = 0; t < topics->count; t++) {
+		for (uint32_t p = 0; p < topics->at[t].partitions.count; p++) {
+			int16_t *error = &topics->at[t].partitions.at[p].error;
+
+			is_found |= *error == from;
+			*error = (int16_t)(*error == from ? to : *error);
+		}
+	}
+	return is_found;
+}

@@ -103,5 +103,11 @@ bool kafka_request_awaits(struct kafka_request *request, struct qr_span topic, i
 /** The same for all partitions of a list. */
 bool kafka_request_awaits_any(struct kafka_request *request,
 			      const struct kafka_wanted_topic_list *topics);
+/** Give each wanted partition a result with this error. */
+void kafka_results_init(struct kafka_request *request, const struct kafka_wanted_topic *wanted,
+			int16_t error, struct kafka_committed_topic *result);
+/** Replace one error by another in all partitions. Returns true if a partition had it. */
+bool kafka_results_replace(const struct kafka_committed_topic_list *topics, int16_t from,
+			   int16_t to);
 
 #endif

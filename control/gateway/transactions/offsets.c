@@ -263,8 +263,8 @@ bool kafka_commit_in_transaction(struct kafka_request *request,
 	}
 	if (error == KAFKA_OK)
 		error = commit->home.error;
-	kafka_results_fail(
-		&out->topics,
+	(void)kafka_results_replace(
+		&out->topics, KAFKA_OK,
 		(int16_t)(error == KAFKA_PRODUCER_FENCED ? KAFKA_INVALID_PRODUCER_EPOCH : error));
 	return true;
 }

@@ -201,40 +201,20 @@ static void add_marker(struct kafka_request *request, const struct kafka_marker 
 	out->producer = marker->producer;
 	KAFKA_LIST_TAKE(&request->pool, &out->topics, marker->topics.count);
 	for (uint32_t t = 0; t < marker->topics.count; t++) {
-		const struct kafka_wanted_topic *wanted = &marker->topics.at[t];
 		struct kafka_committed_topic *topic = &out->topics.at[t];
 
-		topic->name = wanted->name;
-		KAFKA_LIST_TAKE(&request->pool, &topic->partitions, wanted->partitions.count);
-		for (uint32_t p = 0; p < wanted->partitions.count; p++) {
+		kafka_results_init(request, &marker->topics.at[t],
+				   may ? KAFKA_INVALID_REQUEST : KAFKA_CLUSTER_AUTHORIZATION_FAILED,
+				   topic);
+		for (uint32_t p = 0; may && marker->commits == 0 && p < topic->partitions.count;
+		     p++) {
 			struct kafka_committed_partition *result = &topic->partitions.at[p];
 
-			result->index = wanted->partitions.at[p].value;
-			result->error =
-				may ? KAFKA_INVALID_REQUEST : KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-			if (!may || marker->commits != 0)
-				continue;
 			result->error = KAFKA_INVALID_TXN_STATE; /* until the search finds a part */
 			add_search(request, topic->name, result->index,
 				   &(struct search){.error = &result->error, .marker = marker});
 		}
 	}
-}
-
-/** Replace one error by another in all partitions. Returns true if a partition had it. */
-static bool replace_error(const struct kafka_committed_topic_list *topics, int16_t from, int16_t to)
-{
-	bool is_found = false;
-
-	for (uint32_t t = 0; t < topics->count; t++) {
-		for (uint32_t p = 0; p < topics->at[t].partitions.count; p++) {
-			int16_t *error = &topics->at[t].partitions.at[p].error;
-
-			is_found |= *error == from;
-			*error = (int16_t)(*error == from ? to : *error);
-		}
-	}
-	return is_found;
 }
 
 bool kafka_write_txn_markers(struct kafka_request *request,
@@ -251,9 +231,9 @@ bool kafka_write_txn_markers(struct kafka_request *request,
 		return false;
 	/* After one partition's search has aborted the transaction, the others find nothing. */
 	for (uint32_t m = 0; m < out->markers.count; m++) {
-		if (replace_error(&out->markers.at[m].topics, KAFKA_OK, KAFKA_OK)) {
-			(void)replace_error(&out->markers.at[m].topics, KAFKA_INVALID_TXN_STATE,
-					    KAFKA_OK);
+		if (kafka_results_replace(&out->markers.at[m].topics, KAFKA_OK, KAFKA_OK)) {
+			(void)kafka_results_replace(&out->markers.at[m].topics,
+						    KAFKA_INVALID_TXN_STATE, KAFKA_OK);
 		}
 	}
 	return true;

@@ -66,14 +66,12 @@ static bool add_topic(struct kafka_transaction *transaction,
 	bool may = kafka_may(request, SEAL_APPEND, wanted->name);
 	bool are_added = true;
 
-	result->name = wanted->name;
-	KAFKA_LIST_TAKE(&request->pool, &result->partitions, wanted->partitions.count);
+	kafka_results_init(request, wanted, KAFKA_OK, result);
 	for (uint32_t p = 0; p < wanted->partitions.count; p++) {
 		struct kafka_committed_partition *added = &result->partitions.at[p];
-		const struct quorate_partition *partition;
+		const struct quorate_partition *partition =
+			kafka_topic_partition(topic, added->index);
 
-		added->index = wanted->partitions.at[p].value;
-		partition = kafka_topic_partition(topic, added->index);
 		if (may && partition != NULL) {
 			kafka_transaction_add(transaction, partition->group);
 		} else {
@@ -83,16 +81,6 @@ static bool add_topic(struct kafka_transaction *transaction,
 		}
 	}
 	return are_added;
-}
-
-void kafka_results_fail(struct kafka_committed_topic_list *topics, int16_t error)
-{
-	for (uint32_t t = 0; t < topics->count; t++) {
-		for (uint32_t p = 0; p < topics->at[t].partitions.count; p++) {
-			if (topics->at[t].partitions.at[p].error == KAFKA_OK)
-				topics->at[t].partitions.at[p].error = error;
-		}
-	}
 }
 
 bool kafka_add_partitions(struct kafka_request *request, struct kafka_add_partitions_request *in,
@@ -115,9 +103,9 @@ bool kafka_add_partitions(struct kafka_request *request, struct kafka_add_partit
 	}
 	if (are_added && !kafka_transaction_run(transaction))
 		return false;
-	kafka_results_fail(&out->topics,
-			   (int16_t)(are_added ? error_for(transaction, FENCED_VERSION)
-					       : KAFKA_OPERATION_NOT_ATTEMPTED));
+	(void)kafka_results_replace(&out->topics, KAFKA_OK,
+				    (int16_t)(are_added ? error_for(transaction, FENCED_VERSION)
+							: KAFKA_OPERATION_NOT_ATTEMPTED));
 	return true;
 }
 

@@ -73,8 +73,6 @@ void kafka_transaction_add(struct kafka_transaction *transaction, qr_group group
  */
 bool kafka_transaction_run(struct kafka_transaction *transaction);
 
-/** Give `error` to all partitions that have none. */
-void kafka_results_fail(struct kafka_committed_topic_list *topics, int16_t error);
 /** The producer's id and epoch that a home's memo stands for. */
 struct kafka_producer kafka_memo_producer(uint64_t memo);
 enum wire_ending kafka_memo_ending(uint64_t memo);

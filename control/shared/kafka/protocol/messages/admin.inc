@@ -209,12 +209,8 @@ END
 
 /* ---- replicas ---- */
 
-STRUCT(named_partitions)
-	TOPIC(name, 0, ON, NEVER)
-	LIST(number, partitions, 0, ON, NEVER)
-END
 STRUCT(describe_log_dirs_request)
-	LIST(named_partitions, topics, 0, ON, 0)
+	LIST(wanted_topic, topics, 0, ON, 0)
 END
 STRUCT(sized_partition)
 	INT(32, index, 0, ON, 0)
@@ -241,7 +237,7 @@ END
 
 STRUCT(list_partition_reassignments_request)
 	FIXED(INT32, timeout_ms, 0, ON, 0)
-	LIST(named_partitions, topics, 0, ON, 0)
+	LIST(wanted_topic, topics, 0, ON, 0)
 END
 STRUCT(moving_partition)
 	INT(32, index, 0, ON, 0)
@@ -292,7 +288,7 @@ END
 
 STRUCT(elect_leaders_request)
 	INT(8, is_unclean, 1, ON, 0)
-	LIST(named_partitions, topics, 0, ON, 0)
+	LIST(wanted_topic, topics, 0, ON, 0)
 	INT(32, timeout_ms, 0, ON, 0)
 END
 STRUCT(elect_leaders_response)
@@ -303,7 +299,7 @@ END
 
 STRUCT(target_dir)
 	STRING(name, 0, ON, NEVER)
-	LIST(named_partitions, topics, 0, ON, NEVER)
+	LIST(wanted_topic, topics, 0, ON, NEVER)
 END
 STRUCT(alter_replica_log_dirs_request)
 	LIST(target_dir, directories, 0, ON, NEVER)
@@ -329,7 +325,7 @@ END
 
 STRUCT(offset_delete_request)
 	GROUP(group, 0, ON, NEVER)
-	LIST(named_partitions, topics, 0, ON, NEVER)
+	LIST(wanted_topic, topics, 0, ON, NEVER)
 END
 STRUCT(offset_delete_response)
 	ERROR(0)
