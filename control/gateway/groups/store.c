@@ -58,14 +58,12 @@ static void *create_log(void *context)
 /* If this trim fails, the one after the next checkpoint makes up for it. */
 static void *trim_log(void *context)
 {
+	static const char path[] = "/v1/logs/" KAFKA_GROUPS_LOG "/trim?confirm=" KAFKA_GROUPS_LOG;
 	const struct kafka_store *store = context;
 	json_t *body = json_pack("{s:i,s:I}", "partition", (int)store->trim_home, "before_offset",
 				 (json_int_t)store->trim_before);
 
-	json_decref(kafka_daemon_call(
-			    store->gateway,
-			    "/v1/logs/" KAFKA_GROUPS_LOG "/trim?confirm=" KAFKA_GROUPS_LOG, body)
-			    .json);
+	json_decref(kafka_daemon_call(store->gateway, path, body, KAFKA_POST_NS).json);
 	json_decref(body);
 	return NULL;
 }

@@ -215,19 +215,15 @@ static enum kafka_step ask(struct kafka_query *query, const struct dp_question *
 	const struct kafka_list_offsets_request *in = query->fanout->request->in;
 	const struct kafka_search_partition *wanted = query->item->in;
 	struct dp_client *machine = query->fanout->request->gateway->machine;
-	enum qr_error error;
 
 	if (!is_bound(wanted->time_ms))
 		return continue_search(query, *question);
-	if (wanted->time_ms == LATEST &&
-	    in->is_committed_only != 0) { /* any step tells the visible end */
-		error = dp_client_ask_step(machine, question,
-					   &(struct wire_step){.id.number = WIRE_ANY_NUMBER,
-							       .subject = WIRE_RELAYED_SUBJECT});
-	} else {
-		error = dp_client_ask_tail(machine, question);
+	if (wanted->time_ms == LATEST && in->is_committed_only != 0) {
+		/* Any step tells the visible end. */
+		return kafka_fanout_ask_step(query, question,
+					     (struct wire_step){.id.number = WIRE_ANY_NUMBER});
 	}
-	return error == QR_OK ? KAFKA_ASKED : KAFKA_LATER;
+	return dp_client_ask_tail(machine, question) == QR_OK ? KAFKA_ASKED : KAFKA_LATER;
 }
 
 static bool take(struct kafka_query *query, const struct dp_answer *answer)

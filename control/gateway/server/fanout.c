@@ -119,3 +119,12 @@ enum kafka_step kafka_fanout_ask_cursor(struct kafka_query *query,
 	return dp_client_ask_cursor(machine, question, &query->cursor) == QR_OK ? KAFKA_ASKED
 										: KAFKA_LATER;
 }
+
+enum kafka_step kafka_fanout_ask_step(struct kafka_query *query, const struct dp_question *question,
+				      struct wire_step step)
+{
+	struct dp_client *machine = query->fanout->request->gateway->machine;
+
+	step.subject = WIRE_RELAYED_SUBJECT;
+	return dp_client_ask_step(machine, question, &step) == QR_OK ? KAFKA_ASKED : KAFKA_LATER;
+}

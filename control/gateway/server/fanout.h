@@ -56,5 +56,8 @@ enum kafka_step kafka_fanout_confirm(struct kafka_query *query, const struct dp_
 /** Send the query's `cursor`, for a group whose name is valid or empty. */
 enum kafka_step kafka_fanout_ask_cursor(struct kafka_query *query,
 					const struct dp_question *question, struct qr_span group);
+/** Send a transaction's step, as the relayed subject. */
+enum kafka_step kafka_fanout_ask_step(struct kafka_query *query, const struct dp_question *question,
+				      struct wire_step step);
 
 #endif

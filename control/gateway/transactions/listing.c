@@ -13,16 +13,6 @@
 #define TIMEOUT_NS (10 * QR_SECOND)
 #define LISTED_MAX 16384u /* as many transactions as the homes can have open */
 
-static enum kafka_step ask_home(struct kafka_query *query, const struct dp_question *question,
-				struct wire_step step)
-{
-	step.subject = WIRE_RELAYED_SUBJECT;
-	return dp_client_ask_step(query->fanout->request->gateway->machine, question, &step) ==
-			       QR_OK
-		       ? KAFKA_ASKED
-		       : KAFKA_LATER;
-}
-
 static struct qr_span state_of(const struct wire_step_reply *home)
 {
 	if (home->number != 0) {
@@ -46,7 +36,8 @@ struct description {
 
 static enum kafka_step ask_one(struct kafka_query *query, const struct dp_question *question)
 {
-	return ask_home(query, question, ((const struct description *)query->item->out)->step);
+	return kafka_fanout_ask_step(query, question,
+				     ((const struct description *)query->item->out)->step);
 }
 
 static int compare_groups(const void *left, const void *right)
@@ -180,7 +171,7 @@ static enum kafka_step ask_next(struct kafka_query *query, const struct dp_quest
 {
 	const uint64_t *latest = query->item->out;
 
-	return ask_home(
+	return kafka_fanout_ask_step(
 		query, question,
 		(struct wire_step){.op = WIRE_STEP_LIST, .id = {question->group, 0, *latest + 1}});
 }

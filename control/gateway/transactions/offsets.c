@@ -34,8 +34,7 @@ static enum kafka_step claim(struct kafka_query *query, const struct dp_question
 	uint8_t *bytes = commit->headers[query - query->fanout->queries];
 	struct qr_writer writer = qr_writer_over(bytes, WIRE_PART_HEADER_MAX);
 	struct wire_part header = {.id = commit->transaction->id, .expected = WIRE_ANY_OFFSET};
-	struct wire_step step = {
-		.op = WIRE_STEP_JOIN, .id = header.id, .subject = WIRE_RELAYED_SUBJECT};
+	struct wire_step step = {.op = WIRE_STEP_JOIN, .id = header.id};
 
 	step.limit = in->generation >= 0
 			     ? kafka_position(&request->gateway->groups, in->group, question->group)
@@ -48,9 +47,7 @@ static enum kafka_step claim(struct kafka_query *query, const struct dp_question
 	}
 	wire_put_part(&writer, &header);
 	step.header = (struct qr_span){bytes, qr_writer_size(&writer)};
-	return dp_client_ask_step(request->gateway->machine, question, &step) == QR_OK
-		       ? KAFKA_ASKED
-		       : KAFKA_LATER;
+	return kafka_fanout_ask_step(query, question, step);
 }
 
 /* Only the coordinator has the rows, so even a producer that names no member must ask it. */

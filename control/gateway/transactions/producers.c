@@ -31,16 +31,12 @@ struct search {
 static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
 {
 	const struct search *search = query->item->out;
-	struct wire_step step = {
-		.op = search->op, .id = search->id, .subject = WIRE_RELAYED_SUBJECT};
+	struct wire_step step = {.op = search->op, .id = search->id};
 
 	QR_ASSERT(step.op == WIRE_STEP_LIST || question->group == step.id.home);
 	if (step.op == WIRE_STEP_LIST)
 		step.id.home = 0; /* the parts of all homes */
-	return dp_client_ask_step(query->fanout->request->gateway->machine, question, &step) ==
-			       QR_OK
-		       ? KAFKA_ASKED
-		       : KAFKA_LATER;
+	return kafka_fanout_ask_step(query, question, step);
 }
 
 /** Choose the search's next step. Returns false, which tells the fanout to ask again. */

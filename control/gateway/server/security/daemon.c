@@ -21,10 +21,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* The first daemon gets half of each. */
+/* The first daemon gets half of each timeout. */
 #define ASK_NS (30 * QR_SECOND)
-#define POST_NS (8 * QR_SECOND)
-#define REPORT_NS (5 * QR_SECOND)
 #define JSON_HEADER "Content-Type: application/json"
 
 static int check_stop(void *is_stopped, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
@@ -184,7 +182,7 @@ struct kafka_daemon_answer kafka_daemon_post(const struct kafka_request *request
 	char *from = from_header(request);
 	const struct dp_request post = {.method = "POST",
 					.headers = (const char *[]){JSON_HEADER, from, NULL},
-					.until_ns = ctl_clock_now() + POST_NS};
+					.until_ns = ctl_clock_now() + KAFKA_POST_NS};
 	struct kafka_daemon_answer answer = run(request->gateway, post, path, body);
 
 	free(from);
@@ -201,11 +199,11 @@ void kafka_daemon_load_names(const struct kafka_gateway *gateway)
 }
 
 struct kafka_daemon_answer kafka_daemon_call(const struct kafka_gateway *gateway, const char *path,
-					     const json_t *body)
+					     const json_t *body, qr_ns timeout_ns)
 {
 	const struct dp_request post = {.method = "POST",
 					.headers = (const char *[]){JSON_HEADER, NULL},
-					.until_ns = ctl_clock_now() + POST_NS};
+					.until_ns = ctl_clock_now() + timeout_ns};
 
 	return run(gateway, post, path, body);
 }
@@ -216,7 +214,8 @@ bool kafka_daemon_create_log(const struct kafka_gateway *gateway, const char *lo
 	json_t *body = json_pack("{s:s,s:i,s:o*}", "log", log, "partitions", (int)partitions,
 				 "retention_bytes",
 				 retention_bytes != 0 ? ctl_json_whole(retention_bytes) : NULL);
-	struct kafka_daemon_answer answer = kafka_daemon_call(gateway, "/v1/logs", body);
+	struct kafka_daemon_answer answer =
+		kafka_daemon_call(gateway, "/v1/logs", body, KAFKA_POST_NS);
 	bool exists = answer.status / 100 == 2 || strcmp(answer.problem, "log-exists") == 0;
 
 	if (!exists && need != NULL) {
@@ -227,14 +226,4 @@ bool kafka_daemon_create_log(const struct kafka_gateway *gateway, const char *lo
 	json_decref(answer.json);
 	json_decref(body);
 	return exists;
-}
-
-struct kafka_daemon_answer kafka_daemon_report(const struct kafka_gateway *gateway,
-					       const json_t *report)
-{
-	const struct dp_request post = {.method = "POST",
-					.headers = (const char *[]){JSON_HEADER, NULL},
-					.until_ns = ctl_clock_now() + REPORT_NS};
-
-	return run(gateway, post, "/v1/gateway/reports", report);
 }

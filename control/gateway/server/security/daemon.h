@@ -10,6 +10,8 @@
 
 #include <jansson.h>
 
+#define KAFKA_POST_NS (8 * QR_SECOND)
+
 struct kafka_daemon_answer {
 	int status;		  /* 0: no daemon has answered, and a change may have happened */
 	bool is_cancelled;	  /* it is 0 because the client has left, or the gateway stops */
@@ -28,12 +30,12 @@ struct kafka_daemon_answer {
 struct kafka_daemon_answer kafka_daemon_ask(const struct kafka_request *request, const char *method,
 					    const char *path, const json_t *body);
 
-/** A POST in the gateway's own name, and so with every right. It ends within 8 seconds. */
+/** A POST in the gateway's own name, and so with every right. It ends within KAFKA_POST_NS. */
 struct kafka_daemon_answer kafka_daemon_post(const struct kafka_request *request, const char *path,
 					     const json_t *body);
-/** The same without a request. Any thread. */
+/** The same without a request, and with its own timeout. Any thread. */
 struct kafka_daemon_answer kafka_daemon_call(const struct kafka_gateway *gateway, const char *path,
-					     const json_t *body);
+					     const json_t *body, qr_ns timeout_ns);
 /**
  * Create one of the gateways' own logs, unless it exists. Any thread.
  * @param retention_bytes  0: no retention.
@@ -43,8 +45,5 @@ bool kafka_daemon_create_log(const struct kafka_gateway *gateway, const char *lo
 			     uint32_t partitions, uint64_t retention_bytes, const char *need);
 /** Fill the table of control/shared/base/names.h. Any thread. */
 void kafka_daemon_load_names(const struct kafka_gateway *gateway);
-/** Send the gateway's report. Any thread. */
-struct kafka_daemon_answer kafka_daemon_report(const struct kafka_gateway *gateway,
-					       const json_t *report);
 
 #endif

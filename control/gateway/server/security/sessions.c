@@ -25,6 +25,7 @@
 #include <sys/eventfd.h>
 
 #define INTERVAL_NS (500 * QR_MS)
+#define REPORT_NS (5 * QR_SECOND)
 #define FIGURES_NS (2 * QR_SECOND) /* a daemon counts a gateway as up for five seconds */
 #define BATCH_MAX 128u
 #define BATCH_BYTES (24u << 10) /* with one more session and the denials, it fits a request */
@@ -202,7 +203,8 @@ static void *send_report(void *context)
 {
 	struct kafka_report *report = context;
 
-	report->answer = kafka_daemon_report(report->gateway, report->body);
+	report->answer =
+		kafka_daemon_call(report->gateway, "/v1/gateway/reports", report->body, REPORT_NS);
 	if (report->answer.status == 200 &&
 	    atomic_exchange(&report->gateway->loops->sessions.wants_names, false))
 		kafka_daemon_load_names(report->gateway);
