@@ -77,7 +77,7 @@ static void describe(struct kafka_task *task)
 	for (size_t a = 0; a < count; a++)
 		acls[a] = copy_acl(pool, found, a);
 	qsort(acls, count, sizeof(*acls), compare_resources);
-	out->resources.at = kafka_pool_take(pool, count, sizeof(*out->resources.at));
+	KAFKA_LIST_RESERVE(pool, &out->resources, count);
 	for (const struct kafka_acl *acl = acls; acl < acls + count; acl++) {
 		if (acl == acls || compare_resources(acl - 1, acl) != 0) {
 			out->resources.at[out->resources.count++] =

@@ -21,7 +21,7 @@ static int32_t iterations_of(const json_t *holder, int mechanism)
 static bool list_credentials(struct kafka_pool *pool, const json_t *holder,
 			     struct kafka_credential_list *list)
 {
-	list->at = kafka_pool_take(pool, 2, sizeof(*list->at));
+	KAFKA_LIST_RESERVE(pool, list, 2);
 	for (int m = SHA_256; m <= SHA_512; m++) {
 		list->at[list->count] = (struct kafka_credential){
 			.mechanism = (int8_t)m, .iterations = iterations_of(holder, m)};
@@ -40,8 +40,7 @@ static void describe(struct kafka_task *task)
 	const char *key;
 	json_t *holder;
 
-	out->users.at = kafka_pool_take(pool, json_object_size(all) + in->users.count,
-					sizeof(*out->users.at));
+	KAFKA_LIST_RESERVE(pool, &out->users, json_object_size(all) + in->users.count);
 	task->invalid = KAFKA_RESOURCE_NOT_FOUND;
 	for (uint32_t u = 0; all != NULL && u < in->users.count; u++) {
 		struct kafka_described_user *user = &out->users.at[out->users.count++];
@@ -176,7 +175,7 @@ bool kafka_alter_credentials(struct kafka_request *request,
 	if (out->users.at == NULL) { /* each name gets one result */
 		json_t *seen = json_object();
 
-		out->users.at = kafka_pool_take(&request->pool, count, sizeof(*out->users.at));
+		KAFKA_LIST_RESERVE(&request->pool, &out->users, count);
 		for (uint32_t c = 0; c < count; c++) {
 			struct qr_span name = change_at(in, c).name;
 

@@ -92,7 +92,7 @@ static void describe(struct kafka_task *task)
 	struct kafka_pool *pool = &task->request->pool;
 
 	resolve_filter(task, subject);
-	out->entries.at = kafka_pool_take(pool, json_array_size(quotas), sizeof(*out->entries.at));
+	KAFKA_LIST_RESERVE(pool, &out->entries, json_array_size(quotas));
 	for (size_t q = 0; q < json_array_size(quotas); q++) {
 		const json_t *quota = json_array_get(quotas, q);
 		struct kafka_quota_entity entity = entity_of(quotas, ctl_json_word(quota, "name"));
@@ -107,8 +107,7 @@ static void describe(struct kafka_task *task)
 			entity.name = kafka_pool_copy(pool, entity.name);
 		KAFKA_LIST_TAKE(pool, &entry->entity, 1);
 		entry->entity.at[0] = entity;
-		entry->values.at =
-			kafka_pool_take(pool, QR_TRAFFIC_KINDS, sizeof(*entry->values.at));
+		KAFKA_LIST_RESERVE(pool, &entry->values, QR_TRAFFIC_KINDS);
 		for (enum qr_traffic traffic = 0; traffic < QR_TRAFFIC_KINDS; traffic++) {
 			union number rate = {
 				(double)ctl_json_number(quota, CTL_QUOTA_RATE(traffic))};

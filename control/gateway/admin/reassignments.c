@@ -34,7 +34,7 @@ static void begin_items(struct kafka_request *request, uint32_t topic_count, siz
 	struct items *items =
 		kafka_pool_take(&request->pool, 1, sizeof(*items) + count * sizeof(struct item));
 
-	items->topics.at = kafka_pool_take(&request->pool, topic_count, sizeof(*items->topics.at));
+	KAFKA_LIST_RESERVE(&request->pool, &items->topics, topic_count);
 	kafka_tasks_of(request)->context = items;
 }
 
@@ -112,15 +112,13 @@ static void list_moves(struct kafka_task *task)
 	const struct items *items = items_of(request);
 	const struct item *item = items->at;
 
-	out->topics.at =
-		kafka_pool_take(&request->pool, items->topics.count, sizeof(*out->topics.at));
+	KAFKA_LIST_RESERVE(&request->pool, &out->topics, items->topics.count);
 	for (uint32_t t = 0; t < items->topics.count; t++) {
 		struct kafka_moving_topic *topic = &out->topics.at[out->topics.count];
 		uint32_t count = items->topics.at[t].partitions.count;
 
 		topic->name = items->topics.at[t].name;
-		topic->partitions.at =
-			kafka_pool_take(&request->pool, count, sizeof(*topic->partitions.at));
+		KAFKA_LIST_RESERVE(&request->pool, &topic->partitions, count);
 		for (; count != 0; count--, item++) {
 			const json_t *row = find_row(answer, item);
 			qr_nodes before = ctl_assignment_nodes(row, "before");

@@ -38,7 +38,7 @@ static void add_log(struct kafka_task *task, const json_t *log,
 	struct kafka_pool *pool = &task->request->pool;
 
 	topic->name = kafka_pool_copy(pool, kafka_text(ctl_json_word(log, "log")));
-	topic->partitions.at = kafka_pool_take(pool, count, sizeof(*topic->partitions.at));
+	KAFKA_LIST_RESERVE(pool, &topic->partitions, count);
 	for (uint32_t p = 0; p < count; p++) {
 		int32_t index = wanted != NULL ? wanted->at[p].value : (int32_t)p;
 		const json_t *partition = json_array_get(partitions, (size_t)index);
@@ -61,9 +61,8 @@ static void describe_directory(struct kafka_task *task)
 	struct kafka_log_dir *directory = task->out;
 	json_t *logs = kafka_task_list_logs(task);
 
-	directory->topics.at =
-		kafka_pool_take(&task->request->pool, json_object_size(logs) + in->topics.count,
-				sizeof(*directory->topics.at));
+	KAFKA_LIST_RESERVE(&task->request->pool, &directory->topics,
+			   json_object_size(logs) + in->topics.count);
 	for (void *at = json_object_iter(logs); in->topics.is_null && at != NULL;
 	     at = json_object_iter_next(logs, at))
 		add_log(task, json_object_iter_value(at), NULL);
@@ -104,7 +103,7 @@ bool kafka_alter_replica_log_dirs(struct kafka_request *request,
 
 	for (uint32_t d = 0; d < in->directories.count; d++)
 		count += in->directories.at[d].topics.count;
-	out->topics.at = kafka_pool_take(&request->pool, count, sizeof(*out->topics.at));
+	KAFKA_LIST_RESERVE(&request->pool, &out->topics, count);
 	for (uint32_t d = 0; d < in->directories.count; d++) {
 		const struct kafka_target_dir *directory = &in->directories.at[d];
 		bool exists = kafka_is_same(directory->name, kafka_text(DIRECTORY));

@@ -474,8 +474,7 @@ static void want_all(struct kafka_request *request, struct kafka_wanted_topic_li
 {
 	const struct kafka_topics *topics = &request->gateway->topics;
 
-	KAFKA_LIST_TAKE(&request->pool, list, topics->count);
-	list->count = 0;
+	KAFKA_LIST_RESERVE(&request->pool, list, topics->count);
 	for (uint32_t t = 0; t < topics->count; t++) {
 		struct kafka_wanted_topic *wanted = &list->at[list->count];
 

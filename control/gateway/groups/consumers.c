@@ -104,7 +104,7 @@ list_partitions(struct kafka_request *request, const struct kafka_member *member
 
 	KAFKA_EACH_OWNERSHIP (row, member->group)
 		count += is_listed(row, member);
-	list.at = kafka_pool_take(&request->pool, count, sizeof(*list.at));
+	KAFKA_LIST_RESERVE(&request->pool, &list, count);
 	numbers = kafka_pool_take(&request->pool, count, sizeof(*numbers));
 	KAFKA_EACH_OWNERSHIP (row, member->group) {
 		if (!is_listed(row, member))
@@ -376,7 +376,7 @@ static int16_t describe_group(struct kafka_request *request,
 		return KAFKA_GROUP_ID_NOT_FOUND; /* tools then send DescribeGroups */
 	if (request->pool.size_bytes > KAFKA_RESPONSE_MAX_BYTES)
 		return KAFKA_INVALID_REQUEST;
-	members.at = kafka_pool_take(&request->pool, group->member_count, sizeof(*members.at));
+	KAFKA_LIST_RESERVE(&request->pool, &members, group->member_count);
 	TAILQ_FOREACH (member, &group->members, link) {
 		if (!member->is_pending &&
 		    !describe_member(request, member, &members.at[members.count++]))

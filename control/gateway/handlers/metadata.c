@@ -229,8 +229,7 @@ bool kafka_metadata(struct kafka_request *request, struct kafka_metadata_request
 	out->cluster = kafka_text(gateway->config->cluster);
 	out->controller = choose_controller(&gateway->brokers);
 	if (in->topics.is_null || (request->dialect.version == 0 && in->topics.count == 0)) {
-		KAFKA_LIST_TAKE(&request->pool, &out->topics, topics->count);
-		out->topics.count = 0;
+		KAFKA_LIST_RESERVE(&request->pool, &out->topics, topics->count);
 		for (uint32_t t = 0; t < topics->count; t++) {
 			if (kafka_may_list(request, KAFKA_DESCRIBE, topics->all[t].name)) {
 				describe_topic(request, &topics->all[t],

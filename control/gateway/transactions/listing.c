@@ -55,7 +55,7 @@ static void describe_participants(struct kafka_request *request,
 	struct kafka_number *numbers = kafka_pool_take(&request->pool, count, sizeof(*numbers));
 
 	qsort(description->groups, count, sizeof(qr_group), compare_groups);
-	list->at = kafka_pool_take(&request->pool, count, sizeof(*list->at));
+	KAFKA_LIST_RESERVE(&request->pool, list, count);
 	for (const struct kafka_topic *topic = topics->all; topic < topics->all + topics->count;
 	     topic++) {
 		struct kafka_number *first = numbers;
@@ -273,8 +273,7 @@ bool kafka_list_transactions(struct kafka_request *request,
 	}
 	if (listing->fanout == NULL) {
 		listing->fanout = kafka_fanout_create(request, &plan);
-		out->transactions.at =
-			kafka_pool_take(&request->pool, LISTED_MAX, sizeof(*out->transactions.at));
+		KAFKA_LIST_RESERVE(&request->pool, &out->transactions, LISTED_MAX);
 		for (uint32_t h = 0; homes != NULL && h < KAFKA_HOMES; h++) {
 			kafka_fanout_add(listing->fanout, &homes->partitions[h], NULL,
 					 &listing->latest[h]);

@@ -36,8 +36,7 @@ static void save_consumers(const struct kafka_group *group, struct kafka_group_i
 	struct kafka_member *member;
 
 	image->assignment_epoch = group->consumer.assignment_epoch;
-	image->consumers.at =
-		kafka_pool_take(pool, group->member_count, sizeof(*image->consumers.at));
+	KAFKA_LIST_RESERVE(pool, &image->consumers, group->member_count);
 	TAILQ_FOREACH (member, &group->members, link) {
 		struct kafka_consumer_image *saved = &image->consumers.at[image->consumers.count];
 		struct kafka_consumer_member *state = &member->consumer;
@@ -53,8 +52,7 @@ static void save_consumers(const struct kafka_group *group, struct kafka_group_i
 		for (uint32_t t = 0; t < state->topic_count; t++)
 			saved->topics.at[t].value = (int32_t)state->topics[t];
 	}
-	image->topics.at =
-		kafka_pool_take(pool, group->consumer.row_count, sizeof(*image->topics.at));
+	KAFKA_LIST_RESERVE(pool, &image->topics, group->consumer.row_count);
 	KAFKA_EACH_OWNERSHIP (row, group) {
 		if (row->index == 0) {
 			image->topics.at[image->topics.count++] = (struct kafka_topic_image){
@@ -105,7 +103,7 @@ static void save_waits(const struct kafka_group *group, struct kafka_buffer *buf
 	const struct kafka_member *member;
 	bool has_any = false;
 
-	image.members.at = kafka_pool_take(pool, group->member_count, sizeof(*image.members.at));
+	KAFKA_LIST_RESERVE(pool, &image.members, group->member_count);
 	TAILQ_FOREACH (member, &group->members, link) {
 		if (member->is_pending)
 			continue;
@@ -132,7 +130,7 @@ void kafka_image_save(const struct kafka_group *group, struct kafka_buffer *buff
 	const struct kafka_member *member;
 	struct kafka_pool pool = {0};
 
-	image.members.at = kafka_pool_take(&pool, group->member_count, sizeof(*image.members.at));
+	KAFKA_LIST_RESERVE(&pool, &image.members, group->member_count);
 	TAILQ_FOREACH (member, &group->members, link) {
 		if (!member->is_pending)
 			save_member(member, &image.members.at[image.members.count++]);

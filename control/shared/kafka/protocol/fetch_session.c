@@ -123,8 +123,7 @@ static void list_rows(const struct kafka_fetch_session *session, struct kafka_fe
 	size_t count = count_rows(session);
 	struct kafka_fetch_partition *wanted = kafka_pool_take(pool, count, sizeof(*wanted));
 
-	KAFKA_LIST_TAKE(pool, &in->topics, count);
-	in->topics.count = 0;
+	KAFKA_LIST_RESERVE(pool, &in->topics, count);
 	for (size_t r = 0; r < count; r++) {
 		const struct key *key = &rows[r].key;
 

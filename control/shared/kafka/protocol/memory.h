@@ -42,6 +42,9 @@ void kafka_pool_fini(struct kafka_pool *pool);
 #define KAFKA_LIST_TAKE(pool, list, length)                                                        \
 	((list)->count = (uint32_t)(length),                                                       \
 	 (list)->at = kafka_pool_take(pool, (list)->count, sizeof(*(list)->at)))
+/** Make a list empty, with room for so many zeroed elements. */
+#define KAFKA_LIST_RESERVE(pool, list, room)                                                       \
+	((list)->count = 0, (list)->at = kafka_pool_take(pool, room, sizeof(*(list)->at)))
 
 static inline struct qr_span kafka_text(const char *text)
 {
