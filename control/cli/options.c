@@ -75,14 +75,9 @@ const struct ctl_usage_item ctl_options_watch_items[] = {
 
 const struct ctl_usage_item *const ctl_options_items = &ctl_options_watch_items[1];
 
-const char *ctl_options_environment(const char *name)
-{
-	return dp_choice_variable(name);
-}
-
 const char *ctl_options_ca(const struct ctl_options *options)
 {
-	return options->ca != NULL ? options->ca : ctl_options_environment("QUORATE_API_CA");
+	return options->ca != NULL ? options->ca : dp_choice_variable("QUORATE_API_CA");
 }
 
 struct dp_context ctl_options_choice(const struct ctl_options *options)
@@ -145,7 +140,7 @@ static enum ctl_exit resolve_context(struct ctl_options *options)
 static char *find_reason(const struct ctl_options *options)
 {
 	const struct ctl_target_choice *target = &options->target;
-	const char *config = ctl_options_environment("QUORATE_CONFIG");
+	const char *config = dp_choice_variable("QUORATE_CONFIG");
 
 	if (target->config != NULL)
 		return ctl_heap_print("--config %s", target->config);
@@ -156,8 +151,8 @@ static char *find_reason(const struct ctl_options *options)
 	if (config != NULL)
 		return ctl_heap_print("QUORATE_CONFIG=%s", config);
 	config = dp_config_find();
-	if (config == NULL && ctl_options_environment("QUORATE_API") != NULL)
-		return ctl_heap_print("QUORATE_API=%s", ctl_options_environment("QUORATE_API"));
+	if (config == NULL && dp_choice_variable("QUORATE_API") != NULL)
+		return ctl_heap_print("QUORATE_API=%s", dp_choice_variable("QUORATE_API"));
 	if (config == NULL && ctl_credentials_named() != NULL)
 		return ctl_heap_print("the credentials in %s", ctl_credentials_named());
 	return ctl_heap_print("%s", config != NULL ? config : "nothing");
@@ -182,8 +177,7 @@ enum ctl_exit ctl_options_resolve(struct ctl_options *options)
 void ctl_options_tell_place(const struct ctl_options *options, const char *what)
 {
 	const struct ctl_target_choice *target = &options->target;
-	const char *api =
-		options->api != NULL ? options->api : ctl_options_environment("QUORATE_API");
+	const char *api = options->api != NULL ? options->api : dp_choice_variable("QUORATE_API");
 	const char *cluster = target->cluster;
 	struct dp_config *config = NULL;
 	char *place;

@@ -48,8 +48,6 @@ struct dp_context ctl_options_choice(const struct ctl_options *options);
 enum ctl_exit ctl_options_resolve(struct ctl_options *options);
 /** A message: `what`, the cluster, and what has chosen it. Nothing before it is resolved. */
 void ctl_options_tell_place(const struct ctl_options *options, const char *what);
-/** The value of a variable; NULL if it is unset or empty. */
-const char *ctl_options_environment(const char *name);
 /** --ca, QUORATE_API_CA or the context's; NULL: none. */
 const char *ctl_options_ca(const struct ctl_options *options);
 

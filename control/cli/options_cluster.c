@@ -58,8 +58,7 @@ static void introduce_by_uid(struct ctl_options *options, const struct dp_config
 /* Credentials that name daemons go to those alone; others go where the line says. */
 static void introduce(struct ctl_options *options, const struct ctl_target *target)
 {
-	const char *api =
-		options->api != NULL ? options->api : ctl_options_environment("QUORATE_API");
+	const char *api = options->api != NULL ? options->api : dp_choice_variable("QUORATE_API");
 	struct dp_credentials credentials;
 
 	ctl_access_init(target, 0);

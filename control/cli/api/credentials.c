@@ -13,8 +13,10 @@
 #include "control/shared/base/folders.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "control/shared/base/thread.h"
 #include "control/shared/token/secret.h"
 #include "control/shared/token/token.h"
+#include "dataplane/config/choice.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -32,9 +34,7 @@
 
 const char *ctl_credentials_named(void)
 {
-	const char *path = secure_getenv("QUORATE_CREDENTIALS");
-
-	return path != NULL && path[0] != '\0' ? path : NULL;
+	return dp_choice_variable("QUORATE_CREDENTIALS");
 }
 
 bool ctl_credentials_read(const char *path, struct dp_credentials *ret_credentials)
@@ -243,49 +243,36 @@ enum qr_error ctl_credentials_renew(const char *path, struct dp_credentials *new
 	return error;
 }
 
-static struct {
-	pthread_mutex_t lock;
-	pthread_cond_t changed;
-	pthread_t thread;
-	char *path; /* NULL: there is no thread */
-	bool rests;
-} keeper = {.lock = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+static struct ctl_thread keeper;
 
 /* Once a second: another command may have refreshed meanwhile, or the machine may have slept. */
-static void *keep(void *unused)
+static void *keep(void *path)
 {
 	bool is_read = true;
 
-	(void)pthread_mutex_lock(&keeper.lock);
-	while (is_read && !keeper.rests) {
+	while (is_read && ctl_thread_sleep(&keeper, QR_SECOND)) {
 		struct dp_credentials credentials;
 
-		if (ctl_clock_await(&keeper.changed, &keeper.lock, ctl_clock_now() + QR_SECOND))
-			continue;
-		(void)pthread_mutex_unlock(&keeper.lock);
-		is_read = ctl_credentials_read(keeper.path, &credentials) &&
-			  freshen(keeper.path, &credentials, true);
+		is_read = ctl_credentials_read(path, &credentials) &&
+			  freshen(path, &credentials, true);
 		dp_credentials_fini(&credentials);
-		(void)pthread_mutex_lock(&keeper.lock);
 	}
-	(void)pthread_mutex_unlock(&keeper.lock);
-	return unused;
+	free(path);
+	return NULL;
 }
 
 static void start_keeper(const char *path)
 {
+	char *copy = ctl_heap_print("%s", path);
 	sigset_t all;
 	sigset_t before;
 
-	keeper.path = ctl_heap_print("%s", path);
-	keeper.rests = false;
 	(void)sigfillset(&all); /* signals are for the command's own loop */
 	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
-	if (pthread_create(&keeper.thread, NULL, keep, NULL) != 0) {
+	if (!ctl_thread_start(&keeper, keep, copy)) {
 		ctl_complain(
 			"no thread can be started, so the login is not renewed while this runs");
-		free(keeper.path);
-		keeper.path = NULL;
+		free(copy);
 	}
 	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }
@@ -299,7 +286,7 @@ bool ctl_credentials_keep_fresh(const char *cluster, struct dp_credentials *ret_
 	if (!dp_credentials_path(cluster, path, NULL) ||
 	    dp_credentials_load(ret_credentials, path, &reason) != QR_OK)
 		return false;
-	if (keeper.path == NULL && ret_credentials->refresh_token != NULL) {
+	if (!keeper.is_started && ret_credentials->refresh_token != NULL) {
 		(void)freshen(path, ret_credentials, false);
 		start_keeper(path);
 	}
@@ -308,13 +295,6 @@ bool ctl_credentials_keep_fresh(const char *cluster, struct dp_credentials *ret_
 
 void ctl_credentials_rest(void)
 {
-	if (keeper.path == NULL)
-		return;
-	(void)pthread_mutex_lock(&keeper.lock);
-	keeper.rests = true;
-	(void)pthread_cond_signal(&keeper.changed);
-	(void)pthread_mutex_unlock(&keeper.lock);
-	(void)pthread_join(keeper.thread, NULL);
-	free(keeper.path);
-	keeper.path = NULL;
+	ctl_thread_stop(&keeper);
+	keeper.is_started = false;
 }

@@ -384,6 +384,15 @@ static uint32_t advance_until_done(struct command *command, enum ctl_exit *ret_r
 	return left;
 }
 
+static bool is_done(const struct ctl_member_changes *change)
+{
+	for (uint32_t i = 0; i < change->count; i++) {
+		if (!change->works[i].done)
+			return false;
+	}
+	return true;
+}
+
 static enum ctl_exit carry_out(struct command *command)
 {
 	const struct ctl_change *wanted = &command->order.change;
@@ -401,10 +410,8 @@ static enum ctl_exit carry_out(struct command *command)
 			     "list %s' shows it, and the same command continues",
 			     command->order.log);
 	}
-	for (uint32_t i = 0; i < command->change.count; i++) {
-		if (!command->change.works[i].done)
-			result = CTL_EXIT_FAILED;
-	}
+	if (!is_done(&command->change))
+		result = CTL_EXIT_FAILED;
 	if (command->arguments->options->json)
 		print_result(command);
 	if (result == CTL_EXIT_OK && command->order.no_wait && ctl_member_plan_takes_in(wanted) &&
@@ -416,15 +423,6 @@ static enum ctl_exit carry_out(struct command *command)
 }
 
 /* ---- all of it ---- */
-
-static bool is_done(const struct ctl_member_changes *change)
-{
-	for (uint32_t i = 0; i < change->count; i++) {
-		if (!change->works[i].done)
-			return false;
-	}
-	return true;
-}
 
 /*
  * An operation would promote a node that --no-wait leaves a learner, and has a patience of its own:

@@ -120,16 +120,14 @@ static void print(const struct ctl_arguments *arguments, json_t *operation)
 
 	(void)arguments;
 	ctl_json_make_plain(operation, stdout);
-	printf("%-10s%lld, %s\n", "operation",
-	       (long long)json_integer_value(json_object_get(operation, "id")),
+	printf("%-10s%lld, %s\n", "operation", (long long)ctl_json_number(operation, "id"),
 	       ctl_json_word(operation, "kind"));
 	print_text("wanted", wanted != NULL ? wanted : "?");
 	printf("%-10s%s%s\n", "state", ctl_json_word(operation, "state"),
 	       json_is_true(json_object_get(operation, "cancel_wanted")) ? ", to be cancelled"
 									 : "");
-	printf("%-10s%lld of %lld\n", "steps",
-	       (long long)json_integer_value(json_object_get(operation, "done")),
-	       (long long)json_integer_value(json_object_get(operation, "total")));
+	printf("%-10s%lld of %lld\n", "steps", (long long)ctl_json_number(operation, "done"),
+	       (long long)ctl_json_number(operation, "total"));
 	print_text("text", ctl_json_word(operation, "text"));
 	print_time("begun", json_object_get(operation, "begun_ms"));
 	print_time("ended", json_object_get(operation, "ended_ms"));

@@ -20,16 +20,11 @@
 #define LOOK_S 1
 #define TELL_AGAIN (10 * QR_SECOND) /* what has not changed */
 
-static json_int_t number_of(const json_t *operation, const char *key)
-{
-	return json_integer_value(json_object_get(operation, key));
-}
-
 /* How much of it is done, in what its text says first: "partitions; events/0 goes to node 4". */
 static char *steps_text(const json_t *operation, const char **text)
 {
-	long long done = (long long)number_of(operation, "done");
-	long long total = (long long)number_of(operation, "total");
+	long long done = (long long)ctl_json_number(operation, "done");
+	long long total = (long long)ctl_json_number(operation, "total");
 	size_t unit = strspn(*text, "abcdefghijklmnopqrstuvwxyz");
 	const char *counted = *text;
 
@@ -54,11 +49,11 @@ static char *progress_text(const json_t *operation)
 {
 	const char *text = ctl_json_word(operation, "text");
 	char *steps = steps_text(operation, &text);
-	char *progress =
-		ctl_heap_print("operation %lld: %s%s", (long long)number_of(operation, "id"), steps,
-			       text[0] != '\0' ? text
-					       : "it has begun, and waits for the control daemon "
-						 "beside the node that leads the control log");
+	char *progress = ctl_heap_print(
+		"operation %lld: %s%s", (long long)ctl_json_number(operation, "id"), steps,
+		text[0] != '\0' ? text
+				: "it has begun, and waits for the control daemon "
+				  "beside the node that leads the control log");
 
 	free(steps);
 	return progress;
@@ -120,7 +115,7 @@ static enum ctl_exit judge(const json_t *operation)
 	if (partial) {
 		ctl_complain("%s", text);
 	} else {
-		ctl_complain("operation %lld %s: %s", (long long)number_of(operation, "id"),
+		ctl_complain("operation %lld %s: %s", (long long)ctl_json_number(operation, "id"),
 			     state[0] != '\0' ? state : "is not known", text);
 	}
 	free(text);
@@ -130,7 +125,7 @@ static enum ctl_exit judge(const json_t *operation)
 enum ctl_exit ctl_operation_wait_for(json_t **operation, struct ctl_options *options)
 {
 	const struct ctl_api_request request = {.timeout = (LOOK_S + 30) * QR_SECOND};
-	long long id = (long long)number_of(*operation, "id");
+	long long id = (long long)ctl_json_number(*operation, "id");
 	enum ctl_exit result = CTL_EXIT_OK;
 	struct shown shown = {0};
 
@@ -159,7 +154,7 @@ enum ctl_exit ctl_operation_wait_for(json_t **operation, struct ctl_options *opt
 enum ctl_exit ctl_operation_follow(json_t *operation, const struct ctl_arguments *arguments)
 {
 	struct ctl_options *options = arguments->options;
-	long long id = (long long)number_of(operation, "id");
+	long long id = (long long)ctl_json_number(operation, "id");
 	enum ctl_exit result = CTL_EXIT_OK;
 
 	if (!arguments->no_wait)

@@ -66,9 +66,8 @@ static void take_log(struct ctl_scrub_node *node, char *line)
 		json_decref(lost);
 		return;
 	}
-	(void)json_object_set_new(
-		log, "unheard",
-		json_boolean(json_integer_value(json_object_get(log, "unheard")) != 0));
+	(void)json_object_set_new(log, "unheard",
+				  json_boolean(ctl_json_number(log, "unheard") != 0));
 	(void)json_object_set_new(log, "first_lost", lost);
 	(void)json_array_append_new(node->logs, log);
 }

@@ -149,7 +149,7 @@ static json_t *describe(const struct ctl_dev_home *home, const struct dp_config 
 
 static void export_facts(json_t *facts, const char *config_path)
 {
-	const char *inherited = ctl_options_environment("PATH");
+	const char *inherited = dp_choice_variable("PATH");
 	char *folder = ctl_programs_own_folder();
 	char *path = ctl_heap_print("%s:%s", inherited != NULL ? inherited : _PATH_DEFPATH, folder);
 	const char *key;
@@ -180,7 +180,7 @@ static char *unset_foreign(void)
 	char *found = NULL;
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		if (ctl_options_environment(names[i]) != NULL)
+		if (dp_choice_variable(names[i]) != NULL)
 			ctl_heap_add(&found, " %s", names[i]);
 		(void)unsetenv(names[i]); /* NOLINT(concurrency-mt-unsafe): there is one thread */
 	}

@@ -8,6 +8,7 @@
 #include "control/cli/dev/home.h"
 
 #include "control/cli/dev/dev.h"
+#include "control/cli/doctor/machine.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/folders.h"
@@ -163,7 +164,7 @@ char *ctl_dev_home_find_output(const char *config_path)
 
 static bool make_directory(struct ctl_dev_home *home, const struct ctl_arguments *arguments)
 {
-	const char *scratch = ctl_options_environment("TMPDIR");
+	const char *scratch = dp_choice_variable("TMPDIR");
 	const char *usual = dp_config_dev_path();
 	char *path;
 	int error;
@@ -269,23 +270,15 @@ static bool forget(const struct ctl_dev_home *home)
 	return is_gone;
 }
 
-static bool has_file(const char *directory, const char *name)
-{
-	char *path = ctl_heap_print("%s/%s", directory, name);
-	bool exists = access(path, F_OK) == 0;
-
-	free(path);
-	return exists;
-}
-
 /** An existing cluster stays secured, or stays open. Returns false after printing the reason. */
 static bool keeps_security(const struct ctl_dev_home *home, bool is_open)
 {
-	bool was_open =
-		!has_file(home->secrets, "cluster.key") && !has_file(home->secrets, "password");
-	const char data[] = {(char)('0' + (home->node != 0 ? home->node : 1)), '\0'};
+	bool was_open = !ctl_machine_has("", "%s/cluster.key", home->secrets) &&
+			!ctl_machine_has("", "%s/password", home->secrets);
+	bool has_data =
+		ctl_machine_has("", "%s/%u", home->directory, home->node != 0 ? home->node : 1u);
 
-	if (is_open == was_open || (was_open && !has_file(home->directory, data)))
+	if (is_open == was_open || (was_open && !has_data))
 		return true;
 	ctl_complain("the cluster in %s is %s --open, or delete the cluster with --fresh",
 		     home->directory, was_open ? "open: add" : "secured: leave out");

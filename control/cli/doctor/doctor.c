@@ -38,7 +38,7 @@ static const char doc[] =
 static void read_profile(void *field, char *text, struct argp_state *state)
 {
 	for (unsigned profile = 0; profile < CTL_PROFILES; profile++) {
-		if (strcmp(text, ctl_report_profile_name((enum dp_profile)profile)) == 0) {
+		if (strcmp(text, dp_profile_name((enum dp_profile)profile)) == 0) {
 			*(const char **)field = text;
 			return;
 		}
@@ -192,7 +192,7 @@ static enum ctl_exit check_machine(struct ctl_arguments *arguments)
 		report.lcores = config->lcore_list;
 	}
 	for (unsigned i = 0; arguments->name != NULL && i < CTL_PROFILES; i++) {
-		if (strcmp(arguments->name, ctl_report_profile_name((enum dp_profile)i)) == 0)
+		if (strcmp(arguments->name, dp_profile_name((enum dp_profile)i)) == 0)
 			report.profile = (enum dp_profile)i;
 	}
 	examine(arguments, config, &report);

@@ -46,7 +46,6 @@ void ctl_report_bad(struct ctl_report *report, ctl_profiles blocks, const char *
 void ctl_report_fini(struct ctl_report *report);
 
 bool ctl_report_is_possible(const struct ctl_report *report, enum dp_profile profile);
-const char *ctl_report_profile_name(enum dp_profile profile);
 /** "ok", "warn", or "fail" where it stands in the way of the profile wished for. */
 const char *ctl_report_verdict(const struct ctl_report *report, const struct ctl_check *check);
 

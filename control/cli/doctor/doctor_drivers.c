@@ -58,15 +58,6 @@ static const struct need *need_of(const char *root, const struct ctl_card *card)
 	return need;
 }
 
-static bool has_match(const char *root, const char *pattern)
-{
-	glob_t found = ctl_machine_list(root, "%s", pattern);
-	bool has = found.gl_pathc > 0;
-
-	globfree(&found);
-	return has;
-}
-
 void ctl_doctor_needs(struct ctl_report *report, const struct ctl_card *card)
 {
 	const char *root = report->root;
@@ -75,9 +66,8 @@ void ctl_doctor_needs(struct ctl_report *report, const struct ctl_card *card)
 	if (need == NULL)
 		return;
 	/* A DPDK that was built from source has its plugins elsewhere, so this only warns. */
-	if (has_match(root, PLUGINS) &&
-	    !has_match(root,
-		       ctl_machine_path("", PLUGINS "/librte_net_%s.so*", need->plugin).text)) {
+	if (ctl_machine_has_match(root, PLUGINS) &&
+	    !ctl_machine_has_match(root, PLUGINS "/librte_net_%s.so*", need->plugin)) {
 		ctl_report_bad(
 			report, CTL_PROFILES_NONE, "DPDK driver",
 			"%s needs net_%s, which is not installed\vapt-get install librte-meta-net",
@@ -105,7 +95,7 @@ void ctl_doctor_needs(struct ctl_report *report, const struct ctl_card *card)
 	    !ctl_machine_has(root, "/lib/firmware/updates/intel/ice/ddp/ice.pkg")) {
 		ctl_report_bad(report, CTL_PROFILES_BARE_METAL, "firmware",
 			       "%s needs /lib/firmware/intel/ice/ddp/ice.pkg\v%s", card->address,
-			       has_match(root, "/lib/firmware/intel/ice/ddp/ice.pkg.*")
+			       ctl_machine_has_match(root, "/lib/firmware/intel/ice/ddp/ice.pkg.*")
 				       ? "decompress the file beside it, with xzcat or zstdcat"
 				       : "install it from non-free-firmware: firmware-misc-nonfree "
 					 "on Debian 12, firmware-intel-misc on 13");

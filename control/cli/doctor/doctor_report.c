@@ -77,13 +77,6 @@ bool ctl_report_is_possible(const struct ctl_report *report, enum dp_profile pro
 	return true;
 }
 
-const char *ctl_report_profile_name(enum dp_profile profile)
-{
-	static const char *const names[CTL_PROFILES] = {"dev", "lab", "bare-metal"};
-
-	return names[profile];
-}
-
 const char *ctl_report_verdict(const struct ctl_report *report, const struct ctl_check *check)
 {
 	if (check->well)
@@ -160,7 +153,7 @@ static void print_profile(const struct ctl_report *report, enum dp_profile profi
 	if (!possible)
 		text[strlen(text) - 1] = '\0';
 	print_tag(stream, possible ? "ok" : profile == report->profile ? "fail" : "warn");
-	fprintf(stream, "%-*s", NAME_CELLS, ctl_report_profile_name(profile));
+	fprintf(stream, "%-*s", NAME_CELLS, dp_profile_name(profile));
 	print_wrapped(stream, text, INDENT + NAME_CELLS, cells);
 	free(text);
 }
@@ -182,8 +175,7 @@ void ctl_report_print(const struct ctl_report *report, FILE *stream, unsigned ce
 	}
 	fprintf(stream, "\n%sprofiles%s (checked for %s)\n",
 		ctl_terminal_style(stream, CTL_STYLE_TITLE),
-		ctl_terminal_style(stream, CTL_STYLE_NONE),
-		ctl_report_profile_name(report->profile));
+		ctl_terminal_style(stream, CTL_STYLE_NONE), dp_profile_name(report->profile));
 	for (unsigned profile = 0; profile < CTL_PROFILES; profile++)
 		print_profile(report, (enum dp_profile)profile, stream, cells);
 }
@@ -202,7 +194,7 @@ static json_t *profiles_json(const struct ctl_report *report)
 			}
 		}
 		(void)json_object_set_new(
-			profiles, ctl_report_profile_name((enum dp_profile)profile),
+			profiles, dp_profile_name((enum dp_profile)profile),
 			json_pack("{s:b, s:o}", "possible",
 				  (int)ctl_report_is_possible(report, (enum dp_profile)profile),
 				  "blocked_by", blocked_by));
@@ -223,8 +215,8 @@ void ctl_report_print_json(const struct ctl_report *report, FILE *stream)
 					  check->name, "verdict", ctl_report_verdict(report, check),
 					  "value", check->value, "fix", check->fix));
 	}
-	object = json_pack("{s:s, s:o, s:o}", "profile", ctl_report_profile_name(report->profile),
-			   "checks", checks, "profiles", profiles_json(report));
+	object = json_pack("{s:s, s:o, s:o}", "profile", dp_profile_name(report->profile), "checks",
+			   checks, "profiles", profiles_json(report));
 	(void)ctl_json_print(object, stream, JSON_INDENT(2));
 	fputc('\n', stream);
 	json_decref(object);

@@ -9,13 +9,13 @@
 #include "control/cli/recover/place.h"
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
+#include "dataplane/config/tree.h"
 #include "storage/io/owner.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,7 +32,6 @@
 #define BARRIER "group-unfinished"
 #define IDENTITY "node"
 #define STARTS "starts"
-#define OPEN_FOLDERS_MAX 8
 #define LOCK_PATIENCE_MS 5000
 /* A node that has joined keeps its configuration and its keys in its data directory. */
 #define STAYING                                                                                    \
@@ -131,18 +130,6 @@ void ctl_place_close(struct ctl_place *place)
 }
 
 /* ---- the work folder ---- */
-
-static int remove_one(const char *path, const struct stat *status, int kind, struct FTW *walk)
-{
-	(void)status, (void)kind, (void)walk;
-	return remove(path);
-}
-
-static void remove_tree(const char *path)
-{
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
-	(void)nftw(path, remove_one, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
-}
 
 /** The number of the node's latest start, as the name of a file in this folder. */
 static char *name_start(const struct ctl_place *place, const char *folder)
@@ -294,14 +281,14 @@ bool ctl_place_begin(struct ctl_place *place)
 	start = name_start(place, WORK);
 	is_ready = exists(place, start);
 	if (!is_ready) {
-		remove_tree(place->work);
+		(void)dp_config_remove_tree(place->work);
 		is_ready =
 			mkdirat(place->fd, WORK, 0700) == 0 && mkdirat(place->fd, start, 0700) == 0;
 	}
 	free(start);
 	/* A restore continues only an unfinished directory, and a finished one may be another's. */
 	if (exists(place, WORK "/" FRESH "/" IDENTITY))
-		remove_tree(place->fresh);
+		(void)dp_config_remove_tree(place->fresh);
 	return is_ready || fail(place, WORK);
 }
 
@@ -321,5 +308,5 @@ bool ctl_place_declare_lost(const struct ctl_place *place)
 
 void ctl_place_abandon(const struct ctl_place *place)
 {
-	remove_tree(place->work);
+	(void)dp_config_remove_tree(place->work);
 }

@@ -75,13 +75,11 @@ static void add(struct recovery *recovery, const char *format, ...)
 static void add(struct recovery *recovery, const char *format, ...)
 {
 	va_list values;
-	int length;
 
 	QR_ASSERT(recovery->word_count < WORDS_MAX);
 	va_start(values, format);
-	length = vasprintf(&recovery->words[recovery->word_count++], format, values);
+	recovery->words[recovery->word_count++] = ctl_heap_vprint(format, values);
 	va_end(values);
-	QR_ASSERT(length >= 0);
 }
 
 static void add_option(struct recovery *recovery, const char *name, const char *value)
@@ -94,16 +92,6 @@ static void add_flag(struct recovery *recovery, const char *name, bool is_set)
 {
 	if (is_set)
 		add(recovery, "--%s", name);
-}
-
-static void add_nodes(struct recovery *recovery, const char *name, qr_nodes nodes)
-{
-	char *list = NULL;
-
-	while (nodes != 0)
-		ctl_heap_add(&list, "%s%u", list != NULL ? "," : "", qr_nodes_take(&nodes));
-	add_option(recovery, name, list);
-	free(list);
 }
 
 static void begin_command(struct recovery *recovery, const char *verb)
@@ -163,7 +151,7 @@ static bool restore(struct recovery *recovery)
 	for (uint32_t i = 0; i < config->node_count; i++)
 		known |= qr_nodes_of(config->nodes[i].node);
 	begin_restore(recovery, arguments->dry_run);
-	add_nodes(recovery, "known", known);
+	add_option(recovery, "known", ctl_units_nodes(known).text);
 	add_option(recovery, "archive", choices->archive);
 	add_option(recovery, "archive-key", choices->key);
 	add_option(recovery, "timeline", choices->timeline);
@@ -239,7 +227,7 @@ static bool restore_survivors(struct recovery *recovery)
 		return false;
 	begin_restore(recovery, false);
 	add_option(recovery, "archive-key", cluster_key(recovery));
-	add_nodes(recovery, "members", exchange.survivors);
+	add_option(recovery, "members", ctl_units_nodes(exchange.survivors).text);
 	add_option(recovery, "survivor", recovery->place.data);
 	add(recovery, "--");
 	for (qr_nodes left = exchange.survivors; left != 0;) {

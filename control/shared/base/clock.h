@@ -5,25 +5,20 @@
 #define CTL_BASE_CLOCK_H
 
 #include "consensus/base/types.h"
+#include "dataplane/host/clock.h"
 
 #include <pthread.h>
 #include <time.h>
 
 static inline qr_ns ctl_clock_now(void)
 {
-	struct timespec now = {0};
-
-	(void)clock_gettime(CLOCK_MONOTONIC, &now);
-	return (qr_ns)now.tv_sec * 1000000000u + (qr_ns)now.tv_nsec;
+	return dp_time_now();
 }
 
 /** Of the calendar, since 1970. */
 static inline uint64_t ctl_clock_wall_ms(void)
 {
-	struct timespec now = {0};
-
-	(void)clock_gettime(CLOCK_REALTIME, &now);
-	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+	return dp_time_read(CLOCK_REALTIME) / QR_MS;
 }
 
 /** Set the time on which the nodes agree (wire_health.settled_ns). Any thread may call. */
