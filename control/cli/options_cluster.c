@@ -130,16 +130,13 @@ enum ctl_exit ctl_options_discover(struct ctl_options *options)
 /* The subject, to free, if a daemon says that it may not see the status; else NULL. */
 static char *find_barred_subject(struct ctl_options *options, bool may_be_local_user)
 {
-	const struct ctl_api_request quietly = {.quiet = true, .mute = true};
 	char *subject = ctl_credentials_subject(options->cluster->name);
 	json_t *answer = NULL;
 	char *barred = NULL;
 
 	if ((subject != NULL || (may_be_local_user && options->is_local_user)) &&
-	    options->cluster->is_described) {
-		(void)ctl_api_call(options, &quietly, &answer,
-				   "/v1/can-i?verb=read&resource=nodes");
-	}
+	    options->cluster->is_described)
+		answer = ctl_api_peek(options, 0, "/v1/can-i?verb=read&resource=nodes");
 	if (json_is_false(json_object_get(answer, "allowed")))
 		barred = ctl_heap_print("%s", ctl_json_word(answer, "subject"));
 	json_decref(answer);

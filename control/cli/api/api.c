@@ -122,6 +122,15 @@ enum ctl_exit ctl_api_call(struct ctl_options *options, const struct ctl_api_req
 	return result;
 }
 
+json_t *ctl_api_peek(struct ctl_options *options, qr_ns timeout, const char *path)
+{
+	const struct ctl_api_request quietly = {.timeout = timeout, .quiet = true, .mute = true};
+	json_t *answer;
+
+	(void)ctl_api_call(options, &quietly, &answer, "%s", path);
+	return answer;
+}
+
 void ctl_api_prefer_next(struct ctl_options *options)
 {
 	if (options->daemons != NULL)

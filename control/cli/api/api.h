@@ -44,6 +44,13 @@ enum ctl_exit ctl_api_call(struct ctl_options *options, const struct ctl_api_req
 			   json_t **ret_answer, const char *path, ...)
 	__attribute__((format(printf, 4, 5)));
 
+/**
+ * GET a document that the command can do without: one round of the daemons, without a report that
+ * they refuse or are absent. Returns a new reference, or NULL.
+ * @param timeout  0: as in struct ctl_api_request.
+ */
+json_t *ctl_api_peek(struct ctl_options *options, qr_ns timeout, const char *path);
+
 /** After a call: the next one begins with another daemon. */
 void ctl_api_prefer_next(struct ctl_options *options);
 

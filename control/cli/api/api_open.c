@@ -332,13 +332,12 @@ enum ctl_exit ctl_api_find_credentials(struct ctl_options *options, char **ret_p
 /* An answer over a Unix socket does not show that the ports' scheme was guessed correctly. */
 static bool has_unexpected_tls(struct ctl_options *options)
 {
-	const struct ctl_api_request quietly = {.quiet = true, .mute = true};
 	const char *first = json_string_value(json_array_get(options->daemons->addresses, 0));
 	json_t *answer = NULL;
 	bool has_tls;
 
 	if (first != NULL && dp_daemon_is_socket(first))
-		(void)ctl_api_call(options, &quietly, &answer, "/v1/whoami");
+		answer = ctl_api_peek(options, 0, "/v1/whoami");
 	has_tls = json_is_true(json_object_get(answer, "tls"));
 	json_decref(answer);
 	return has_tls;

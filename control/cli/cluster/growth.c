@@ -124,12 +124,9 @@ static bool switch_to(const struct dp_config *config, const char *before, const 
 /* The file does not list the nodes that have joined. Without a daemon, the check passes. */
 static bool is_alone(struct ctl_options *options)
 {
-	const struct ctl_api_request request = {.quiet = true, .mute = true};
-	json_t *answer;
-	size_t count;
+	json_t *answer = ctl_api_peek(options, 0, "/v1/nodes");
+	size_t count = json_array_size(json_object_get(answer, "nodes"));
 
-	(void)ctl_api_call(options, &request, &answer, "/v1/nodes");
-	count = json_array_size(json_object_get(answer, "nodes"));
 	json_decref(answer);
 	if (count > 1) {
 		ctl_complain(

@@ -400,11 +400,9 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 
 static void warn_of_archive(struct ctl_options *options)
 {
-	const struct ctl_api_request request = {.quiet = true, .mute = true};
-	json_t *status = NULL;
+	json_t *status = ctl_api_peek(options, 0, "/v1/archive");
 
-	if (ctl_api_call(options, &request, &status, "/v1/archive") == CTL_EXIT_OK &&
-	    json_is_true(json_object_get(status, "enabled")) &&
+	if (json_is_true(json_object_get(status, "enabled")) &&
 	    json_array_size(json_object_get(status, "problems")) >
 		    (json_is_true(json_object_get(status, "pinned")) ? 1u : 0u)) {
 		ctl_complain("the archive fails or is behind, so it may not restore all of this "

@@ -252,7 +252,6 @@ static enum ctl_exit create_file(struct joining *joining, const char *config)
  */
 static bool find_key(const struct joining *joining)
 {
-	const struct ctl_api_request request = {.quiet = true, .mute = true, .may_lack = true};
 	struct ctl_options *options = joining->arguments->options;
 	struct dp_config *config;
 	char path[PATH_MAX];
@@ -261,7 +260,7 @@ static bool find_key(const struct joining *joining)
 
 	if (access(joining->key_file, F_OK) == 0)
 		return true;
-	(void)ctl_api_call(options, &request, &offer, "/v1/login");
+	offer = ctl_api_peek(options, 0, "/v1/login");
 	config = ctl_target_peek_config(&options->target);
 	has_key =
 		!json_is_true(json_object_get(offer, "secured")) ||

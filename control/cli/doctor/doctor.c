@@ -152,18 +152,9 @@ static void print_cluster(const struct ctl_cluster *cluster)
 /* Only a daemon knows this, for itself and its gateway. The local daemon is asked first. */
 static void print_refused_files(struct ctl_options *options)
 {
-	const struct ctl_api_request quietly = {
-		.timeout = 4 * PATIENCE, .quiet = true, .mute = true};
-	struct ctl_findings refusals = {0};
-	json_t *status = NULL;
-	const json_t *texts;
+	json_t *status = ctl_api_peek(options, 4 * PATIENCE, "/v1/status?brief=1");
 
-	(void)ctl_api_call(options, &quietly, &status, "/v1/status?brief=1");
-	texts = json_object_get(status, "refused_files");
-	for (size_t i = 0; json_is_string(json_array_get(texts, i)); i++)
-		ctl_findings_add(&refusals, "%s", json_string_value(json_array_get(texts, i)));
-	ctl_status_print_findings(&refusals, stdout, CTL_STYLE_WARN);
-	ctl_findings_fini(&refusals);
+	ctl_status_print_texts(json_object_get(status, "refused_files"), stdout, CTL_STYLE_WARN);
 	json_decref(status);
 }
 

@@ -96,19 +96,14 @@ static json_t *ask_archive(struct ctl_options *options, struct ctl_findings *pro
  */
 static json_t *ask_autopilot(struct ctl_options *options)
 {
-	const struct ctl_api_request briefly = {
-		.timeout = 300ull * QR_MS, .quiet = true, .mute = true};
 	const struct ctl_cluster *cluster = options->cluster;
 	bool is_missing = false;
-	json_t *autopilot = NULL;
 
 	for (uint32_t m = 0; m < cluster->member_count && !is_missing; m++)
 		is_missing = ctl_verdict_node(cluster, &cluster->members[m]) >= CTL_VERDICT_CUT_OFF;
-	if (is_missing && ctl_cluster_leader(cluster, 0) != NULL &&
-	    ctl_api_call(options, &briefly, &autopilot, "/v1/autopilot") == CTL_EXIT_OK)
-		return autopilot;
-	json_decref(autopilot);
-	return NULL;
+	if (!is_missing || ctl_cluster_leader(cluster, 0) == NULL)
+		return NULL;
+	return ctl_api_peek(options, 300 * QR_MS, "/v1/autopilot");
 }
 
 static void print_autopilot(json_t *autopilot, const struct ctl_cluster *cluster)
@@ -195,12 +190,9 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, const struct ctl_a
 	if (options->json) {
 		json_t *object = ctl_status_json(cluster, &problems, &warnings, false);
 
-		if (gateways != NULL)
-			ctl_json_set(object, "gateways", json_incref(gateways));
-		if (archive != NULL)
-			ctl_json_set(object, "archive", json_incref(archive));
-		if (autopilot != NULL)
-			ctl_json_set(object, "autopilot", json_incref(autopilot));
+		(void)json_object_update_new(object,
+					     json_pack("{s:O*, s:O*, s:O*}", "gateways", gateways,
+						       "archive", archive, "autopilot", autopilot));
 		ctl_rows_print_json(object, options);
 		json_decref(object);
 	} else {
@@ -231,28 +223,15 @@ static enum ctl_exit print(const struct ctl_cluster *cluster, const struct ctl_a
 	return result;
 }
 
-static void print_texts(const json_t *texts, FILE *stream, enum ctl_style style)
-{
-	struct ctl_findings findings = {0};
-
-	for (size_t i = 0; json_is_string(json_array_get(texts, i)); i++)
-		ctl_findings_add(&findings, "%s", json_string_value(json_array_get(texts, i)));
-	ctl_status_print_findings(&findings, stream, style);
-	ctl_findings_fini(&findings);
-}
-
 /** Print a daemon's verdict, if that daemon reaches nodes. Returns false if none does. */
 static bool print_from_daemon(struct ctl_options *options, enum ctl_exit *ret_exit)
 {
-	const struct ctl_api_request quietly = {
-		.timeout = 2000000000u, .quiet = true, .mute = true};
+	json_t *status = ctl_api_peek(options, 2 * QR_SECOND, "/v1/status");
 	bool reaches_nodes = false;
-	json_t *status = NULL;
 	const json_t *node;
 	bool is_healthy;
 	size_t i;
 
-	(void)ctl_api_call(options, &quietly, &status, "/v1/status");
 	json_array_foreach(json_object_get(status, "nodes"), i, node) reaches_nodes |=
 		strcmp(ctl_json_word(node, "state"), "up") == 0;
 	if (!reaches_nodes) {
@@ -267,9 +246,9 @@ static bool print_from_daemon(struct ctl_options *options, enum ctl_exit *ret_ex
 	} else {
 		ctl_status_print_heading(ctl_json_word(status, "cluster"), is_healthy, stdout);
 		putchar('\n');
-		print_texts(json_object_get(status, "warnings"), stdout, CTL_STYLE_WARN);
+		ctl_status_print_texts(json_object_get(status, "warnings"), stdout, CTL_STYLE_WARN);
 		(void)fflush(stdout);
-		print_texts(json_object_get(status, "problems"), stderr, CTL_STYLE_BAD);
+		ctl_status_print_texts(json_object_get(status, "problems"), stderr, CTL_STYLE_BAD);
 	}
 	json_decref(status);
 	*ret_exit = is_healthy ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;

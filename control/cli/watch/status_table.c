@@ -435,6 +435,16 @@ void ctl_status_print_exposure(const struct ctl_cluster *cluster, FILE *stream)
 	ctl_findings_fini(&findings);
 }
 
+void ctl_status_print_texts(const json_t *texts, FILE *stream, enum ctl_style style)
+{
+	struct ctl_findings findings = {0};
+
+	for (size_t i = 0; json_is_string(json_array_get(texts, i)); i++)
+		ctl_findings_add(&findings, "%s", json_string_value(json_array_get(texts, i)));
+	ctl_status_print_findings(&findings, stream, style);
+	ctl_findings_fini(&findings);
+}
+
 void ctl_status_print_findings(const struct ctl_findings *findings, FILE *stream,
 			       enum ctl_style style)
 {

@@ -31,6 +31,8 @@ void ctl_status_print_heading(const char *cluster, bool healthy, FILE *stream);
 /** What is wrong, or weak: a line each. */
 void ctl_status_print_findings(const struct ctl_findings *findings, FILE *stream,
 			       enum ctl_style style);
+/** The same for a JSON array of texts, as a daemon sends them. */
+void ctl_status_print_texts(const json_t *texts, FILE *stream, enum ctl_style style);
 /** Who could control the cluster, and nodes with other keys. */
 void ctl_status_print_exposure(const struct ctl_cluster *cluster, FILE *stream);
 
