@@ -20,7 +20,6 @@ void ctl_progress_init(struct ctl_progress *progress, FILE *stream, const char *
 		.verb = verb,
 		.noun = "records",
 		.total_bytes = total_bytes,
-		.started = now,
 		.drawn = now,
 	};
 }

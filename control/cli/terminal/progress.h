@@ -11,7 +11,6 @@ struct ctl_progress {
 	const char *verb;
 	const char *noun;     /* what is counted beside the bytes */
 	uint64_t total_bytes; /* 0: not known, so no bar and no time left */
-	qr_ns started;
 	qr_ns drawn;	      /* when, last; 0: not yet */
 	double rate;	      /* bytes a second, smoothed */
 	uint64_t rated_bytes; /* what `rate` has counted */

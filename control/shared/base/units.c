@@ -12,38 +12,29 @@
 /* snprintf into a ctl_text: everything here fits by construction, a cut one is still a string. */
 #define PRINT(out, ...) ((void)snprintf((out).text, sizeof((out).text), __VA_ARGS__))
 
-static int decimals(double value)
+/* Divide by `step` until the value rounds to less than that. `units` ends with NULL. */
+static struct ctl_text scale(double value, double step, const char *const *units)
 {
-	return value < 9.995 ? 2 : value < 99.95 ? 1 : 0;
+	struct ctl_text out;
+	int decimals = 0;
+
+	for (; value >= step - 0.5 && units[1] != NULL; units++) {
+		value /= step;
+		decimals = value < 9.995 ? 2 : value < 99.95 ? 1 : 0;
+	}
+	PRINT(out, "%.*f%s", decimals, value, *units);
+	return out;
 }
 
 struct ctl_text ctl_units_bytes(double bytes)
 {
-	static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-	struct ctl_text out;
-	unsigned unit = 0;
-
-	while (bytes >= 1023.5 && unit + 1 < sizeof(units) / sizeof(units[0])) {
-		bytes /= 1024;
-		unit++;
-	}
-	PRINT(out, "%.*f %s", unit == 0 ? 0 : decimals(bytes), bytes, units[unit]);
-	return out;
+	return scale(bytes, 1024,
+		     (const char *[]){" B", " KiB", " MiB", " GiB", " TiB", " PiB", " EiB", NULL});
 }
 
 struct ctl_text ctl_units_duration(qr_ns duration)
 {
-	static const char *const units[] = {"ns", "µs", "ms", "s"};
-	double value = (double)duration;
-	struct ctl_text out;
-	unsigned unit = 0;
-
-	while (value >= 999.5 && unit + 1 < sizeof(units) / sizeof(units[0])) {
-		value /= 1000;
-		unit++;
-	}
-	PRINT(out, "%.*f%s", unit == 0 ? 0 : decimals(value), value, units[unit]);
-	return out;
+	return scale((double)duration, 1000, (const char *[]){"ns", "µs", "ms", "s", NULL});
 }
 
 struct ctl_text ctl_units_span(qr_ns duration)
@@ -96,16 +87,7 @@ struct ctl_text ctl_units_count(uint64_t count)
 
 struct ctl_text ctl_units_short(double count)
 {
-	static const char *const units[] = {"", "k", "M", "G", "T"};
-	struct ctl_text out;
-	unsigned unit = 0;
-
-	while (count >= 999.5 && unit + 1 < sizeof(units) / sizeof(units[0])) {
-		count /= 1000;
-		unit++;
-	}
-	PRINT(out, "%.*f%s", unit == 0 ? 0 : decimals(count), count, units[unit]);
-	return out;
+	return scale(count, 1000, (const char *[]){"", "k", "M", "G", "T", NULL});
 }
 
 struct ctl_address_text ctl_units_address(struct qr_ip ip, uint16_t port)
