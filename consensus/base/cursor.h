@@ -11,7 +11,7 @@
 #define QR_NAME_MAX 63
 #define QR_NAME_OF_TRANSACTOR '@' /* begins the name of a cursor that keeps a transactor's name */
 #define QR_CURSORS_MAX 32768	  /* in one partition */
-#define QR_CURSORS_SMALL 128	  /* Release 0.3.0 and log format 3 know only so many slots. */
+#define QR_CURSORS_SMALL 128	  /* Log format 3 has only so many slots. */
 #define QR_SLOT_MAX_BYTES 3
 #define QR_NOTE_MAX 127
 #define QR_CURSOR_MAX_BYTES (1 + QR_NOTE_MAX + 1 + QR_NAME_MAX + 5 * 8)

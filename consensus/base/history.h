@@ -15,7 +15,7 @@ enum qr_history_flag {
 	QR_HISTORY_FLAGS = 15,
 };
 
-/** Zeroed memory is the history of every cluster that a release up to 0.4.0 has founded. */
+/** Zeroed memory is the history of every cluster whose data has no history file. */
 struct qr_history {
 	uint64_t origin;   /* a digest of the restored data; 0: the cluster was founded */
 	uint64_t id;	   /* random; 0 while the history is open */

@@ -30,8 +30,7 @@
  * lose committed entries. A voter that returns with such entries accepts nothing after them, and
  * acknowledges nothing (accept.c).
  *
- * Candidates need not know of any of this, so the rules hold beside older releases. A crash keeps
- * the bound, and the replica asks again.
+ * Candidates need not know of any of this. A crash keeps the bound, and the replica asks again.
  */
 #include "consensus/raft/internal.h"
 
@@ -64,7 +63,7 @@ void raft_doubt_tell(const struct raft_group *group, struct qr_message *reply)
 	reply->hint_term = configuration->rules.commit_quorum_outgoing;
 }
 
-/* Older releases and replicas on standby name no voters. */
+/* Replicas on standby name no voters. */
 static struct qr_configuration told_configuration(const struct raft_group *group,
 						  const struct qr_message *reply)
 {

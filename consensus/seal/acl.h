@@ -8,11 +8,8 @@
 #include "consensus/seal/ticket.h"
 #include "consensus/wire/known.h"
 
-#define SEAL_ACL_SHIFT 4 /* in the rights of a ticket's grant; older nodes ignore these bits */
-/*
- * The right to trim. It shares its bit with `admin` from an ACL, which allows a node nothing else.
- * Nodes of 0.4.0 let it see only a partition's ends and members, and older ones ignore it.
- */
+#define SEAL_ACL_SHIFT 4 /* in the rights of a ticket's grant */
+/* The right to trim. It shares its bit with `admin` from an ACL, which allows nothing else. */
 #define SEAL_TRIM ((unsigned)SEAL_ADMIN << SEAL_ACL_SHIFT)
 #define SEAL_GROUP_RIGHTS ((unsigned)(SEAL_GROUP | SEAL_GROUP << SEAL_ACL_SHIFT))
 

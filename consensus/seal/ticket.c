@@ -15,7 +15,7 @@
 
 /*
  * Rates take the top bits of `issued` and `expires_ms`, so a quota never crowds out a grant. A flag
- * in the subject's length says so, and makes nodes up to 0.3.0 refuse the ticket.
+ * in the subject's length says so.
  */
 #define HAS_RATES 0x80u
 #define RATE_SHIFT 48

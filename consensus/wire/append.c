@@ -11,13 +11,10 @@
 #define WANTS_RECEIPT 2u
 #define QUERY 4u
 #define CONDITIONAL 8u
-/*
- * Added to a chunk's size, this stands for WIRE_CHUNK_ATTRIBUTED. A node of release 0.1.0 refuses
- * such a size at once, whereas it would drop an unknown kind without an answer.
- */
+/* Added to a chunk's size, this stands for WIRE_CHUNK_ATTRIBUTED. */
 #define ATTRIBUTED_BIT 0x80000000u
 #define RECORD_PREFIX_BYTES 4
-/* QR_FENCED travels as QR_DENIED with this number, so that released clients stop at once. */
+/* QR_FENCED travels as QR_DENIED with this number. */
 #define DENIED_BY_FENCE UINT32_MAX
 
 _Static_assert(8 + 8 + 4 + 4 + 8 + 4 + 4 + 1 + 1 + 2 + 4 == WIRE_CHUNK_BYTES,

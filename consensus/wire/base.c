@@ -1,7 +1,7 @@
 /* A base's cursor, pieces and survivors as bytes. Owns no state. */
 #include "consensus/wire/base.h"
 
-/* No survivor can have this offset, so release 0.3.0 refuses a packed piece as malformed. */
+/* No survivor can have this offset, so it marks a packed piece. */
 #define PACKED_MARK UINT64_MAX
 
 #define NOTE_FIELDS(FIELD)                                                                         \

@@ -157,8 +157,7 @@ enum wire_fencing {
 
 /*
  * FENCE follows the SESSION_OPEN of a writer that uses fences or conditions, and the leader's reply
- * to it. Releases up to 0.2.0 ignore FENCE, so a reply without one shows that the leader is too
- * old.
+ * to it.
  *
  * TAKE and LIFT compare and set: they name the epoch that they replace, so that a delayed copy
  * cannot depose a later writer. A refusal (QR_FENCED) tells the client the present epoch.
@@ -318,8 +317,7 @@ struct wire_refusal {
 	/* EXPIRED: what the client first sent within this time is not in the log, and can be sent
 	 * again in another session. 0: nothing is known. */
 	uint32_t quiet_us;
-	/* TOO_LARGE. Release 0.1.0 sends 0, and takes every chunk with attributes for too large. */
-	uint32_t record_max_bytes;
+	uint32_t record_max_bytes;     /* TOO_LARGE */
 	struct wire_obstacle obstacle; /* UNSUPPORTED */
 	qr_offset end; /* CONFLICT: one past the last committed record; travels as `expected` */
 };
@@ -349,25 +347,26 @@ QR_MUST_USE enum qr_error wire_get_chunk_reply(const struct wire_message *messag
 
 /* ---- reading ---- */
 
-/**
- * Committed records from `offset`, from any replica. A READ with `attributes` travels as the same
- * message twice: a node of release 0.1.0 ignores the repetition, and answers without times.
- */
+/* The options of a READ travel as the number of its copies in the datagram. */
+#define WIRE_READ_COPIES_TIME 2 /* `attributes`, but only with max_bytes 0 */
+#define WIRE_READ_COPIES_ATTRIBUTES 4
+#define WIRE_READ_COPIES_UNDECIDED 6
+
+/** Committed records from `offset`, from any replica. */
 struct wire_read {
 	uint64_t request;
 	qr_offset offset;
 	uint32_t max_bytes; /* of record bodies in the answer; at least one record comes anyway */
 	uint32_t wait_ms;   /* at the end of the log: hold the request this long for new records */
 	bool attributes;    /* and append times; with max_bytes 0, one time and no records */
-	bool combines;	    /* several slices may share a datagram; only with `attributes` */
-	bool undecided;	    /* also undecided records, but no aborted ones; only with `combines` */
+	bool undecided; /* also undecided records, but no aborted ones; only with `attributes` */
 	/* A replica that has yet to apply this entry answers BUSY. With 0, a base gets VERSION. */
 	qr_index applied;
 	uint32_t resume_offset; /* within a spilled record, in which the last answer has ended */
 	uint64_t memory_id;	/* of the BORROW that follows (loan.h); 0: none */
 };
 
-/* As `applied`, asks for `after_base`. Every log with a base has this entry; 0.3.0 sends 1. */
+/* As `applied`, asks for `after_base`. Every log with a base has this entry. */
 #define WIRE_READ_BASE_END 2u
 
 /*
@@ -402,18 +401,14 @@ struct wire_records {
 void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_read *read);
 QR_MUST_USE enum qr_error wire_get_read(const struct wire_message *message,
 					struct wire_read *ret_read);
-/**
- * Consume the repetition of a READ, which asks for attributes. Two more ask for `combines`.
- * @param rest  what follows `message` in its datagram.
- * @return whether there was one.
- */
-bool wire_next_read_repeated(struct qr_reader *rest, const struct wire_message *message);
+/** Consume the copies of `message` that follow it. Returns their number, including `message`. */
+unsigned wire_next_read_copies(struct qr_reader *rest, const struct wire_message *message);
 /** Everything but the bulk, which the caller appends last. */
 void wire_put_records(struct qr_writer *writer, qr_group group, const struct wire_records *records);
 QR_MUST_USE enum qr_error wire_get_records(const struct wire_message *message,
 					   struct wire_records *ret_records);
 
-/* SEARCH follows a TAIL. Releases up to 0.3.0 ignore it, so their replies have no interval. */
+/* SEARCH follows a TAIL.   */
 #define WIRE_SEARCH 47
 
 /** Asks where the next record with at least this timestamp may be. */

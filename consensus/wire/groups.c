@@ -5,7 +5,7 @@
 
 enum reply_flag { IS_CLAIMED = 1, HAS_AGES = 2, HAS_PAGE = 4 };
 
-/* In `member` of a LIST: `offset` has the slot. A node of 0.3.0 ignores both fields. */
+/* In `member` of a LIST: `offset` has the slot.  */
 #define WANTS_PAGE 0x65676170u /* "page" */
 
 _Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 45 + QR_SLOT_MAX_BYTES +
@@ -21,13 +21,14 @@ static uint8_t small_slot(uint32_t slot)
 void wire_put_cursor(struct qr_writer *writer, qr_group group, const struct wire_cursor *request)
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_CURSOR, group);
+	bool lists = request->op == WIRE_CURSOR_LIST;
 
 	qr_write_u64(writer, request->request);
 	qr_write_u8(writer, (uint8_t)request->op);
 	qr_write_u8(writer, small_slot(request->slot));
 	qr_write_u64(writer, request->seen);
-	qr_write_u64(writer, request->wants_page ? request->slot : request->offset);
-	qr_write_u64(writer, request->wants_page ? WANTS_PAGE : request->member);
+	qr_write_u64(writer, lists ? request->slot : request->offset);
+	qr_write_u64(writer, lists ? WANTS_PAGE : request->member);
 	qr_note_write(writer, &request->note);
 	qr_name_write(writer, request->name);
 	wire_message_end(writer, header, 0);
@@ -48,9 +49,9 @@ enum qr_error wire_get_cursor(const struct wire_message *message, struct wire_cu
 	qr_note_read(&reader, &request.note);
 	qr_name_read(&reader, request.name);
 	wire_require(&reader, (request.name[0] == '\0') == (request.op == WIRE_CURSOR_LIST));
-	request.wants_page = request.op == WIRE_CURSOR_LIST && request.member == WANTS_PAGE;
-	if (request.wants_page) {
-		wire_require(&reader, request.offset <= UINT32_MAX &&
+	if (request.op == WIRE_CURSOR_LIST) {
+		wire_require(&reader, request.member == WANTS_PAGE &&
+					      request.offset <= UINT32_MAX &&
 					      small_slot((uint32_t)request.offset) == request.slot);
 		request.slot = (uint32_t)request.offset;
 	}

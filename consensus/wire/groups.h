@@ -26,8 +26,8 @@ enum wire_cursor_op {
 };
 
 /*
- * Values of `slot` in a request with a name. A node of 0.3.0 ignores them. With 0, a write beyond
- * the partition's end is refused, and the reply caps the offset at that end.
+ * Values of `slot` in a request with a name. With 0, a write beyond the partition's end is
+ * refused, and the reply caps the offset at that end.
  */
 #define WIRE_CURSOR_WITH_AGES 1 /* the reply has `ages` */
 /* The round with the number `seen` has ended with the error `member`, at the record `offset`. */
@@ -43,7 +43,6 @@ struct wire_cursor {
 	uint64_t member;
 	char name[QR_NAME_MAX + 1]; /* empty only in LIST */
 	struct qr_note note;
-	bool wants_page; /* LIST: without this, only the first QR_CURSORS_SMALL slots are listed */
 };
 
 /** What only cleaners ask for, which includes all that they know of the time. */

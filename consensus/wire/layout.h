@@ -1,7 +1,6 @@
 /*
  * The messages that keep nodes and clients current about the layout: which logs and nodes exist,
- * and where. Each travels alone, because earlier releases drop an unknown message and everything
- * behind it. Byte tables: docs/formats/wire.md.
+ * and where. Each travels alone. Byte tables: docs/formats/wire.md.
  */
 #ifndef QR_WIRE_LAYOUT_H
 #define QR_WIRE_LAYOUT_H

@@ -45,7 +45,7 @@ struct wire_members {
 	};
 	union {
 		qr_nodes learners;
-		uint64_t chain; /* MARK: the digest of the entry `known`; 0 from release 0.4.0 */
+		uint64_t chain; /* MARK: the digest of the entry `known` */
 	};
 };
 
@@ -63,7 +63,7 @@ struct wire_members_reply {
 	bool committed; /* the configuration is */
 	qr_index index; /* of the entry that brought it; 0: the group's first */
 	struct qr_configuration configuration;
-	/* Only after CLOSE, TRIM, or TELL with a format. Releases 0.1.0 and 0.2.0 leave them 0. */
+	/* For the daemons of release 0.5.0. */
 	uint8_t format;	     /* the newest that the answering node supports */
 	qr_node obstacle;    /* UNSUPPORTED: the member that prevents the format */
 	bool is_unreachable; /* its release is not known; false: it runs an older one */

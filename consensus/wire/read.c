@@ -31,26 +31,30 @@ static void put_read(struct qr_writer *writer, qr_group group, const struct wire
 
 void wire_put_read(struct qr_writer *writer, qr_group group, const struct wire_read *read)
 {
-	/* Older nodes take a further pair for a duplicate; a lone copy would differ. */
-	unsigned copies = read->attributes ? 2 + 2u * read->combines + 2u * read->undecided : 1;
+	unsigned copies = 1;
 
-	QR_ASSERT(read->combines || !read->undecided);
+	QR_ASSERT(read->attributes || !read->undecided);
+	if (read->attributes)
+		copies = read->undecided ? WIRE_READ_COPIES_UNDECIDED : WIRE_READ_COPIES_ATTRIBUTES;
 	while (copies-- > 0)
 		put_read(writer, group, read);
 	wire_put_borrow(writer, group, read->memory_id);
 }
 
-bool wire_next_read_repeated(struct qr_reader *rest, const struct wire_message *message)
+unsigned wire_next_read_copies(struct qr_reader *rest, const struct wire_message *message)
 {
 	struct qr_reader ahead = *rest;
 	struct wire_message next;
+	unsigned copies = 1;
 
-	if (wire_next(&ahead, &next) != QR_OK || next.type != WIRE_READ ||
-	    next.group != message->group || next.body.size_bytes != message->body.size_bytes ||
-	    memcmp(next.body.data, message->body.data, next.body.size_bytes) != 0)
-		return false;
-	*rest = ahead;
-	return true;
+	while (copies < WIRE_READ_COPIES_UNDECIDED && wire_next(&ahead, &next) == QR_OK &&
+	       next.type == WIRE_READ && next.group == message->group &&
+	       next.body.size_bytes == message->body.size_bytes &&
+	       memcmp(next.body.data, message->body.data, next.body.size_bytes) == 0) {
+		*rest = ahead;
+		copies++;
+	}
+	return copies;
 }
 
 enum qr_error wire_get_read(const struct wire_message *message, struct wire_read *ret_read)

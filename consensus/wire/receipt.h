@@ -1,9 +1,8 @@
 /*
  * Receipts: a core tells a client which of its numbered datagrams have arrived. The client numbers
  * its CHUNKs and PINGs for each core, and uses the receipts to find losses and to control its
- * window. A receipt promises nothing; only the answer to a chunk does. Nodes of 0.1.0 and 0.2.0
- * drop PING, so a client numbers no CHUNK before its first receipt. Byte table:
- * docs/formats/wire.md.
+ * window. A receipt promises nothing; only the answer to a chunk does. A CHUNK need not be
+ * numbered. Byte table: docs/formats/wire.md.
  */
 #ifndef QR_WIRE_RECEIPT_H
 #define QR_WIRE_RECEIPT_H

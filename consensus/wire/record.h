@@ -15,7 +15,7 @@
 
 #define WIRE_RECORD_PREFIX_BYTES 4 /* the length in front of every record */
 
-/* A record beyond one of these limits is *wide*. Release 0.3.0 cannot decode it. */
+/* A record beyond one of these limits is *wide*. It needs log format 4. */
 #define WIRE_NARROW_KEY_BYTES 65535u
 #define WIRE_NARROW_HEADERS 256u
 #define WIRE_NARROW_NAME_BYTES 255u

@@ -1,7 +1,6 @@
 /*
  * How a node says that a client's quota is the reason for a reply: its `retry_us` is odd, and
- * counts units of WIRE_THROTTLE_UNIT_US. Libraries up to 0.3.0 see an ordinary BUSY. They double
- * the time with each refusal, seven times at most, and so never wait too long.
+ * counts units of WIRE_THROTTLE_UNIT_US. 
  *
  * In the BUSY of a read, an even `retry_us` says that the node is fetching the records from the
  * archive. The client asks the same node again after that time.

@@ -1,7 +1,7 @@
 /*
  * One wait for many partitions: a client names groups of one core, and the core tells it which of
  * them to read. Neither message carries records or errors, so a client learns every verdict from a
- * READ. Nodes of 0.1.0 and 0.2.0 drop WAIT. Byte table: docs/formats/wire.md.
+ * READ. Byte table: docs/formats/wire.md.
  */
 #ifndef QR_WIRE_WAIT_H
 #define QR_WIRE_WAIT_H

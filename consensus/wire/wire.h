@@ -294,8 +294,7 @@ QR_MUST_USE enum qr_error wire_next_digest(struct qr_reader *messages, qr_group 
 					   struct wire_digest *ret_digest);
 
 /*
- * CLOCK: what time it is at the sender. It travels alone, since a node that does not know it drops
- * it and what comes behind it.
+ * CLOCK: what time it is at the sender. It travels alone.
  */
 #define WIRE_CLOCK 7 /* the type: wire_get_clock reads it, wire_next does not know it */
 
@@ -303,7 +302,7 @@ struct wire_clock {
 	uint64_t time_ns;   /* its wall clock, ns since 1970 */
 	uint64_t agreed_ns; /* what the nodes agreed on, as far as it knows; 0: nothing */
 	uint32_t heard;	    /* the receiver's newest incarnation that it has heard; 0: none */
-	/* As in qr_guarded_clock. Only nodes that support log format 4 take a steady_ns above 0. */
+	/* As in qr_guarded_clock. */
 	uint64_t leap_ns;
 	qr_ns steady_ns;
 };
@@ -323,11 +322,11 @@ QR_MUST_USE enum qr_error wire_get_clock(const struct qr_reader *messages,
 #define WIRE_WATCH 8 /* the type: wire_get_watch reads it, wire_next does not know it */
 /*
  * With this value in `led`, the WATCH is a report: `followed` holds the nodes that the sender
- * hears. Releases up to 0.3.0 see sums that differ from theirs, and wake their groups.
+ * hears.
  */
 #define WIRE_WATCH_REPORT UINT64_MAX
 
-/** What timeouts follow. Releases up to 0.4.0 take a WATCH with times for malformed. */
+/** What timeouts follow.  */
 struct wire_times {
 	qr_ns sent_ns;	   /* by the sender's clock; 0: the WATCH has no times */
 	qr_ns echo_ns;	   /* a `sent_ns` of the receiver, plus the time since it came; 0: none */

@@ -12,8 +12,8 @@
  * What a crash leaves: doubt, at the worst. The next start asks again.
  */
 #include "dataplane/lcore/history.h"
+#include "dataplane/lcore/level.h"
 #include "dataplane/lcore/roster.h"
-#include "dataplane/lcore/support.h"
 
 #include <stdio.h>
 
@@ -197,7 +197,7 @@ static void conclude(struct dp_host *host, enum dp_proof proof)
 	if (proof == DP_PROOF_LOST && next.doubt != DP_DOUBT_NONE) {
 		error = begin_anew(host, &problem);
 	} else if (proof == DP_PROOF_NEW) {
-		dp_host_assume_support(host->process, host);
+		dp_host_update_level(host, true);
 		next = *host->published;
 		error = dp_host_explain(host, store_directory_prove(&host->directory, &host->cause),
 					&problem);
@@ -256,7 +256,7 @@ bool dp_process_watch_founding(struct dp_process *process)
 		struct dp_host *host = &process->hosts[h];
 		struct dp_founding founding;
 
-		dp_host_watch_support(process, host);
+		dp_host_update_level(host, false);
 		again |= dp_host_watch_history(host);
 		if (host->heard != 0 || host->directory.is_first || host->directory.unproven)
 			be_heard(host);

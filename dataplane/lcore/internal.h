@@ -63,7 +63,7 @@ struct dp_host {
 		int fd;
 	} shared; /* the cores' read caches, which the gateway maps: node.c */
 	uint32_t incarnation;
-	bool support_is_unsaved; /* support.c, like the next two */
+	bool level_is_unsaved; /* level.c, like the next two */
 	uint8_t daemon_level;
 	qr_ns daemon_heard_ns;
 

@@ -13,6 +13,7 @@ qr_lcore_sources = files(
   'internal.c',
   'keys.c',
   'layout.c',
+  'level.c',
   'links.c',
   'loop.c',
   'memory.c',
@@ -30,7 +31,6 @@ qr_lcore_sources = files(
   'runner.c',
   'security.c',
   'seqlock.c',
-  'support.c',
   'traffic.c',
   'views.c',
 )

@@ -10,7 +10,7 @@
 
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/history.h"
-#include "dataplane/lcore/support.h"
+#include "dataplane/lcore/level.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -184,7 +184,7 @@ enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem)
 		begun = dp_host_load_roster(host, problem);
 	if (begun != QR_OK)
 		return begun;
-	dp_host_load_support(host->process, host);
+	dp_host_load_level(host);
 	dp_host_begin_security(host);
 	share_caches(host);
 	for (uint8_t c = 0; c < host->process->config.cores; c++) {

@@ -290,11 +290,9 @@ static struct dp_peer_config plan_peer(const struct dp_plan *plan,
 		.has_card = has_cards(plan),
 	};
 
-	if (dp_plan_is_by_host(plan, peer)) {
-		config.released_max = client_datagram_bytes(plan, peer->host_ip);
-		if (plan->link != DP_LINK_HOST || plan->config->datagram_max_bytes == 0)
-			config.datagram_max = config.released_max;
-	}
+	if (dp_plan_is_by_host(plan, peer) &&
+	    (plan->link != DP_LINK_HOST || plan->config->datagram_max_bytes == 0))
+		config.datagram_max = client_datagram_bytes(plan, peer->host_ip);
 	if (dp_plan_is_by_host(plan, peer) || config.has_card) {
 		config.ip = peer->host_ip;
 		config.udp = peer->host_port;

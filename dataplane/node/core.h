@@ -66,7 +66,6 @@ struct dp_peer_config {
 	qr_group generation;
 	uint8_t cores;
 	uint32_t datagram_max; /* bytes that a datagram to it can carry */
-	uint32_t released_max; /* what it can receive if it runs 0.3.0 or older; 0: as much */
 	/* Its host address, where core c is at udp + c; none: it sends nothing from there. */
 	struct qr_ip ip;
 	uint16_t udp;
@@ -213,11 +212,10 @@ struct dp_published {
 	bool proven; /* what is not here never was, whatever dp_core_config.unproven says */
 	uint32_t incarnation; /* the node goes on with it, if it is higher */
 	enum dp_doubt doubt;
-	struct qr_history history;    /* as the data directory has it */
-	bool is_replaced;	      /* by a later history, so the node serves no client */
-	struct store_support support; /* what the node remembers of the others' log formats */
-	struct wire_level level;      /* all zeros, as in simulations: every format may be used */
-	uint64_t timeline; /* of the cluster's archive (leader/archive.c); 0: that is off */
+	struct qr_history history; /* as the data directory has it */
+	bool is_replaced;	   /* by a later history, so the node serves no client */
+	struct wire_level level;   /* all zeros in simulations, which use the oldest level */
+	uint64_t timeline;	   /* of the cluster's archive (leader/archive.c); 0: that is off */
 };
 
 /** Other members of a group: joint consensus, one change at a time (Raft §6). */

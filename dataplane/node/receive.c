@@ -63,8 +63,7 @@ static enum qr_error receive_repair(struct dp_core *core, struct dp_group *group
 }
 
 static enum qr_error receive_consensus(struct dp_core *core, struct dp_group *group,
-				       const struct dp_peer *peer,
-				       const struct wire_message *message)
+				       struct dp_peer *peer, const struct wire_message *message)
 {
 	struct qr_message received;
 	struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &received};
@@ -74,7 +73,9 @@ static enum qr_error receive_consensus(struct dp_core *core, struct dp_group *gr
 		return error;
 	received.from = peer->config.node;
 	received.to = core->config.node;
-	dp_formats_hear(core, &received);
+	dp_level_hear(peer, &received);
+	if (peer->is_outdated)
+		return QR_VERSION;
 	if (group->phase == DP_PHASE_LOST) {
 		dp_forget_heard(core, group, &received);
 		return QR_OK;
@@ -109,7 +110,11 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 		dp_core_drop(core, WIRE_DROP_NOT_PEER);
 		return;
 	}
-	if (message->type == WIRE_FETCH || message->type == WIRE_FETCHED) {
+	if (message->type == WIRE_RAFT) {
+		error = receive_consensus(core, group, peer, message);
+	} else if (peer->is_outdated) {
+		error = QR_VERSION;
+	} else if (message->type == WIRE_FETCH || message->type == WIRE_FETCHED) {
 		error = receive_repair(core, group, peer, message);
 	} else if (message->type == WIRE_FRAGMENT) {
 		struct wire_fragment fragment;
@@ -123,23 +128,38 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 		error = wire_get_ack(message, &ack);
 		if (error == QR_OK)
 			dp_replicate_ack(core, group, peer, &ack);
-	} else if (message->type == WIRE_RAFT) {
-		error = receive_consensus(core, group, peer, message);
 	}
 	if (error != QR_OK)
-		dp_core_drop(core, WIRE_DROP_MALFORMED);
+		dp_core_drop(core, error == QR_VERSION ? WIRE_DROP_VERSION : WIRE_DROP_MALFORMED);
 }
 
 /** What may follow a request in its datagram, and completes it. */
 struct trailer {
-	bool is_repeated;   /* a READ wants attributes */
-	bool combines;	    /* the READ has two more copies */
-	bool undecided;	    /* the READ has six copies in all */
+	unsigned copies;    /* of a READ */
 	uint64_t memory_id; /* of a BORROW */
 	struct wire_fence fence;
 	struct wire_search search;
 	struct wire_campaign campaign;
 };
+
+static enum qr_error receive_read(struct dp_core *core, struct dp_group *group,
+				  const struct wire_message *message, const struct trailer *trailer,
+				  struct dp_address from)
+{
+	struct wire_read read;
+	enum qr_error error = wire_get_read(message, &read);
+
+	if (error != QR_OK)
+		return error;
+	read.attributes = trailer->copies >= WIRE_READ_COPIES_TIME;
+	read.undecided = trailer->copies >= WIRE_READ_COPIES_UNDECIDED;
+	read.memory_id = trailer->memory_id;
+	/* Only an outdated client asks for records like this, and it cannot decode all of them. */
+	if (read.attributes && read.max_bytes != 0 && trailer->copies < WIRE_READ_COPIES_ATTRIBUTES)
+		return dp_reply_decline(core, message, QR_VERSION, from);
+	dp_read_request(core, group, &read, from);
+	return QR_OK;
+}
 
 static enum qr_error receive_tail(struct dp_core *core, struct dp_group *group,
 				  const struct wire_message *message, const struct trailer *trailer,
@@ -188,15 +208,7 @@ static enum qr_error receive_group_request(struct dp_core *core, struct dp_group
 		if (error == QR_OK)
 			dp_producers_open(core, group, &open, from);
 	} else if (message->type == WIRE_READ) {
-		struct wire_read read;
-
-		error = wire_get_read(message, &read);
-		read.attributes = trailer->is_repeated;
-		read.combines = trailer->combines;
-		read.undecided = trailer->undecided;
-		read.memory_id = trailer->memory_id;
-		if (error == QR_OK)
-			dp_read_request(core, group, &read, from);
+		error = receive_read(core, group, message, trailer, from);
 	} else if (message->type == WIRE_TAIL) {
 		error = receive_tail(core, group, message, trailer, from);
 	} else if (message->type == WIRE_MEMBERS) {
@@ -278,7 +290,7 @@ static enum qr_error decline_absent(struct dp_core *core, const struct dp_group 
 	if (closed == NULL && !dp_core_is_deleted(core, message->group))
 		return error;
 	if (is_probe(message)) {
-		/* Releases up to 0.4.0 take DELETED as proof that there was no part. */
+		/* Only a committed close entry proves that the partition had no part. */
 		if (closed == NULL && !dp_core_saw_close(core, message->group))
 			return error;
 		(void)dp_reply_post(core, DP_REPLY_CLOSED, message->group, from);
@@ -300,7 +312,8 @@ static bool is_permitted(struct dp_core *core, const struct dp_group *group,
 	if (trailer->fence.fencing != WIRE_FENCING_NONE || /* which an ACL does not allow */
 	    trailer->campaign.op > WIRE_CAMPAIGN_OBSERVE)
 		message = &fence;
-	if (trailer->is_repeated && wire_get_read(message, &read) == QR_OK && read.max_bytes == 0)
+	if (trailer->copies >= WIRE_READ_COPIES_TIME && wire_get_read(message, &read) == QR_OK &&
+	    read.max_bytes == 0)
 		message = &tail;
 	if (trailer->search.is_present) /* the reply reveals timestamps of records */
 		message = &reading;
@@ -311,20 +324,17 @@ static bool is_permitted(struct dp_core *core, const struct dp_group *group,
 static void receive_from_client(struct dp_core *core, const struct wire_message *message,
 				struct qr_reader *rest, struct dp_address from)
 {
-	struct trailer trailer = {.is_repeated = message->type == WIRE_READ &&
-						 wire_next_read_repeated(rest, message)};
+	struct trailer trailer = {
+		.copies = message->type == WIRE_READ ? wire_next_read_copies(rest, message) : 0};
 	bool is_for_node = message->type == WIRE_DESCRIBE || message->type == WIRE_STATUS ||
 			   message->type == WIRE_UNDECIDED || message->type == WIRE_PATH;
 	struct dp_group *group = is_for_node ? NULL : dp_core_find_group(core, message->group);
 	enum qr_error error = QR_OK;
 
-	if (trailer.is_repeated && wire_next_read_repeated(rest, message))
-		trailer.combines = wire_next_read_repeated(rest, message);
-	if (trailer.combines && wire_next_read_repeated(rest, message))
-		trailer.undecided = wire_next_read_repeated(rest, message);
 	if ((message->type == WIRE_SESSION_OPEN &&
 	     wire_next_fence(rest, &trailer.fence) != QR_OK) ||
-	    (trailer.combines && wire_next_borrow(rest, &trailer.memory_id) != QR_OK) ||
+	    (trailer.copies >= WIRE_READ_COPIES_ATTRIBUTES &&
+	     wire_next_borrow(rest, &trailer.memory_id) != QR_OK) ||
 	    (message->type == WIRE_STATUS && dp_level_confirm(core, rest, &from) != QR_OK) ||
 	    (message->type == WIRE_TAIL &&
 	     (wire_next_search(rest, &trailer.search) != QR_OK ||

@@ -12,7 +12,6 @@
 #include "dataplane/node/cluster/layout.h"
 #include "dataplane/node/cluster/level.h"
 #include "dataplane/node/cluster/paths.h"
-#include "dataplane/node/cluster/support.h"
 #include "dataplane/node/core.h"
 #include "dataplane/node/edge/guard.h"
 #include "dataplane/node/group/pace.h"
@@ -120,13 +119,6 @@ struct dp_rest_share {
 	qr_node followed; /* 0: none */
 };
 
-/** A leader's wait for the members to announce which log formats they support. */
-struct dp_format_gate {
-	qr_nodes awaited;	       /* members whose announcement the leader waits for */
-	qr_ns awaited_ns;	       /* when that wait began */
-	struct wire_obstacle obstacle; /* the cause of the latest QR_UNSUPPORTED */
-};
-
 /** A leader's search for the first entry that has not expired: leader/expire.c. */
 struct dp_expiry {
 	qr_index low; /* that entry lies in [low, high]; 0: no search is under way */
@@ -167,7 +159,6 @@ struct dp_leader {
 	uint64_t last_time_ns;	  /* the append time of the last entry; 0: unknown */
 	struct dp_cold_reader
 		*time_reader; /* reads that time from the disk; NULL: no read is pending */
-	struct dp_format_gate gate;
 	struct dp_election election;
 	struct dp_expiry expiry;
 	struct dp_offloaded_expiry {
@@ -334,6 +325,7 @@ struct dp_peer {
 	bool watches;	      /* the peer has sent a WATCH since it started */
 	bool is_silent;	      /* not heard for nearly an election timeout */
 	bool is_gone;	      /* reported as ended, and not heard since: gone.c */
+	bool is_outdated;     /* its release is too old to take part: cluster/level.c */
 	qr_ns told_ns;	      /* when this core last sent the peer a WATCH */
 	uint32_t differences; /* the weight of consecutive WATCHes whose checksums differed */
 	qr_ns differed_ns;    /* when the last of them was counted */
@@ -409,7 +401,6 @@ struct dp_core {
 	uint64_t headroom_bytes; /* of the free space, for compaction */
 	struct dp_forecast forecast;
 	struct dp_clock clock;
-	struct dp_formats formats;
 	struct dp_history history;
 	struct dp_levels levels;
 	struct dp_layout_exchange layout;

@@ -6,7 +6,7 @@
  * log has not reached.
  *
  * Snapshots of format 3 have no place for this table, and keep its newest rows as guests among the
- * outcomes of transactions (outcomes.h). So an eviction does not end the way back to release 0.3.0.
+ * outcomes of transactions (outcomes.h).
  */
 #include "dataplane/partition/table.h"
 

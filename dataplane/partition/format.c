@@ -35,7 +35,7 @@ static void undo(struct dp_partition_state *state, qr_index to)
 	}
 }
 
-/** Snapshots of formats 1 and 2 end before this table, so that older releases can read them. */
+/** Snapshots of formats 1 and 2 end before this table. */
 static void save(const struct dp_partition_state *state, struct qr_writer *writer)
 {
 	enum store_format format = dp_partition_format(state, state->applied);

@@ -119,7 +119,7 @@ static void save_newest(const struct dp_outcomes *outcomes, uint32_t count,
 	}
 }
 
-/* The guests come first, so release 0.3.0 drops them first. */
+/* The guests come first, which is how dp_outcomes_restore recognizes them. */
 void dp_outcomes_save(const struct dp_outcomes *outcomes, const struct dp_outcomes *guests,
 		      struct qr_writer *writer)
 {

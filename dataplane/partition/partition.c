@@ -121,15 +121,6 @@ void dp_partition_expire(struct dp_partition_state *state, const struct qr_guard
 	dp_outcomes_expire(&state->evicted, clock, QR_DAY);
 }
 
-bool dp_partition_fills_format_3(const struct dp_partition_state *state)
-{
-	const struct dp_transactions *table = &state->transactions;
-	uint32_t evicted = state->evicted.rows.count + dp_sessions_expiring(state->sessions);
-
-	return table->count >= DP_TRANSACTIONS_SMALL ||
-	       table->outcomes.rows.count + table->count + evicted > DP_OUTCOMES_SMALL;
-}
-
 size_t dp_partition_image_bytes(struct dp_partition_limits limits)
 {
 	size_t size_bytes = dp_sessions_image_bytes(limits.sessions);

@@ -114,7 +114,7 @@ static bool append_chunks(struct dp_partition_state *state, const struct store_e
 		qr_offset offset = entry->first_offset + records;
 
 		if (chunk.kind == WIRE_CHUNK_ATTRIBUTED && entry->format < STORE_FORMAT_ATTRIBUTED)
-			return false; /* release 0.1.0 would take this entry */
+			return false;
 		if (chunk.kind == WIRE_CHUNK_BASE &&
 		    entry->format < (wire_piece_is_packed(body) ? STORE_FORMAT_PACKED
 								: STORE_FORMAT_CLOSABLE))

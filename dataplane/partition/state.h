@@ -151,8 +151,6 @@ void dp_partition_commit(struct dp_partition_state *state, const struct dp_commi
 /** Forget what clients have left behind long ago. Each replica does so on its own. */
 void dp_partition_expire(struct dp_partition_state *state, const struct qr_guarded_clock *clock);
 
-/** True if the parts, or the outcomes and evicted sessions, need the room of log format 4. */
-bool dp_partition_fills_format_3(const struct dp_partition_state *state);
 /** The most that dp_partition_save writes. */
 size_t dp_partition_image_bytes(struct dp_partition_limits limits);
 /** False while the appended view has overwritten something that the committed view needs. */

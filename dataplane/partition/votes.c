@@ -91,14 +91,9 @@ static enum qr_error check_claim(const struct dp_partition_state *state,
 	return reached > claim->from || claim->until > end ? QR_CONFLICT : QR_OK;
 }
 
-static enum qr_error check_room(const struct dp_partition_state *state)
+static enum qr_error check_room(const struct dp_transactions *table)
 {
-	const struct dp_transactions *table = &state->transactions;
-	bool is_small = state->switched[STORE_FORMAT_PACKED] == 0;
-
-	return dp_transactions_taken(table) < (is_small ? DP_TRANSACTIONS_SMALL : table->capacity)
-		       ? QR_OK
-		       : QR_BUSY;
+	return dp_transactions_taken(table) < table->capacity ? QR_OK : QR_BUSY;
 }
 
 static enum qr_error check_first(const struct dp_partition_state *state, qr_offset expected,
@@ -112,7 +107,7 @@ static enum qr_error check_first(const struct dp_partition_state *state, qr_offs
 	}
 	if (expected != WIRE_ANY_OFFSET && expected != end)
 		return QR_CONFLICT;
-	return check_room(state);
+	return check_room(&state->transactions);
 }
 
 /** Why the chunk cannot join its part, which is NULL if the partition has none. */
@@ -149,13 +144,13 @@ enum qr_error dp_transactions_check_relayed(const struct dp_partition_state *sta
 		return QR_BUSY;
 	if (part != NULL) {
 		return dp_participants_need_page(part, header->participants.size_bytes)
-			       ? check_room(state)
+			       ? check_room(&state->transactions)
 			       : QR_OK;
 	}
 	latest = header->holder.member == 0 ? dp_transactions_outcome(table, &key) : NULL;
 	if (latest != NULL && latest->number >= key.number)
 		return QR_ABORTED;
-	return check_room(state);
+	return check_room(&state->transactions);
 }
 
 bool dp_transactions_have_claim(const struct dp_partition_state *state, const char *name)

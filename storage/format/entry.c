@@ -77,14 +77,20 @@ void store_entry_encode(uint8_t bytes[STORE_ENTRY_HEADER_BYTES], const struct st
 	store_put_u32(bytes + HEADER_CRC_AT, qr_crc32c(0, bytes, STORE_ENTRY_HEADER_BYTES));
 }
 
-/** Whether the entry's format has entries of its kind. */
-static bool has_kind(const struct store_entry *entry)
+static bool has_kind(enum store_format format, enum qr_entry_kind kind)
 {
 #define KINDS(name, kinds) [STORE_FORMAT_##name] = (kinds),
 	static const uint32_t kinds[STORE_FORMAT_END] = {STORE_FORMATS(KINDS)};
 #undef KINDS
 
-	return entry->kind <= QR_ENTRY_KIND_MAX && (kinds[entry->format] >> entry->kind & 1) != 0;
+	return kind <= QR_ENTRY_KIND_MAX && (kinds[format] >> kind & 1) != 0;
+}
+
+enum store_format store_format_for_kind(enum store_format newest, enum qr_entry_kind kind)
+{
+	while (newest > STORE_FORMAT_FIRST && !has_kind(newest, kind))
+		newest--;
+	return newest;
 }
 
 /** What a sound header can still get wrong: values that no writer of ours produces. */
@@ -136,7 +142,7 @@ enum qr_error store_entry_decode(const uint8_t *bytes, struct store_entry *ret_e
 	if (!store_format_is_known(version))
 		return QR_VERSION;
 	entry.format = (enum store_format)version;
-	if (!has_kind(&entry))
+	if (!has_kind(entry.format, entry.kind))
 		return entry.format == STORE_FORMAT_FIRST ? QR_MALFORMED : QR_VERSION;
 	entry.payload_crc = qr_read_u32(&reader);
 	entry.cluster = qr_read_u64(&reader);

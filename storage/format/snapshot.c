@@ -44,7 +44,7 @@
 void store_snapshot_encode(uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 			   const struct store_snapshot *snapshot)
 {
-	/* Release 0.2.0 stores logs of format 2, but reads only snapshots of format 1. */
+	/* A log of format 2 has snapshots of format 1. */
 	bool is_first = snapshot->format <= STORE_FORMAT_ATTRIBUTED;
 
 	QR_ASSERT(snapshot->serial > 0);

@@ -1,8 +1,8 @@
 /*
- * The versions of the log format. An entry carries the oldest version that can express it, so a
- * log stays readable by older releases until it uses a newer feature. Once a log has reached
- * version 3, no later entry is below 3. The slots carry the highest version that the replica has
- * stored. dataplane/node/leader/formats.c decides when a log may switch.
+ * The versions of the log format. Each entry carries its own, and every version stays readable.
+ * Once a log has reached version 3, no later entry is below 3. The slots carry the highest version
+ * that the replica has stored. dp_level_format (dataplane/node/cluster/level.c) decides what
+ * leaders write.
  */
 #ifndef QR_STORE_FORMAT_VERSION_H
 #define QR_STORE_FORMAT_VERSION_H
@@ -48,9 +48,7 @@ static inline bool store_format_is_known(uint32_t number)
 	return number >= STORE_FORMAT_FIRST && number <= STORE_FORMAT_NEWEST;
 }
 
-/** For each format from STORE_FORMAT_ATTRIBUTED on, the nodes that are known to support it. */
-struct store_support {
-	qr_nodes nodes[STORE_FORMAT_END];
-};
+/** The newest version up to `newest` that an entry of this kind can carry. */
+enum store_format store_format_for_kind(enum store_format newest, enum qr_entry_kind kind);
 
 #endif

@@ -14,7 +14,7 @@
  *   DIR/roster, DIR/roster-2            logs that were made or changed while it ran: roster.h
  *   DIR/nodes, DIR/nodes-2              nodes that came, moved or left since: nodes.h
  *   DIR/policy, DIR/policy-2            the security mode and the revoked tickets: policy.h
- *   DIR/formats, DIR/formats-2          the log formats that other nodes support: support.h
+ *   DIR/formats, DIR/formats-2          the cluster's confirmed level: level.h
  *   DIR/journal-%u                      a core's small writes: journal.c
  *   DIR/group-%08x/state                two hard-state slots
  *   DIR/group-%08x/snapshot-%u          snapshots, by turns; created when they are first used

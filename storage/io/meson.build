@@ -12,6 +12,7 @@ qr_store_io_sources = files(
   'history.c',
   'journal.c',
   'lag.c',
+  'level.c',
   'lost.c',
   'nodes.c',
   'policy.c',
@@ -23,7 +24,6 @@ qr_store_io_sources = files(
   'section.c',
   'segment.c',
   'starts.c',
-  'support.c',
   'threads.c',
   'written.c',
 )

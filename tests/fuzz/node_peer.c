@@ -2,11 +2,13 @@
 
 void peer_send(struct rig *rig, qr_node from, qr_group group, const struct qr_message *message)
 {
+	struct qr_message sent = *message;
 	uint8_t datagram[WIRE_DATAGRAM_MIN];
 	struct qr_writer writer = qr_writer_over(datagram, sizeof(datagram));
 
+	dp_level_announce(&sent);
 	wire_begin(&writer);
-	wire_put_raft(&writer, group, message);
+	wire_put_raft(&writer, group, &sent);
 	rig_send(rig, from, &writer);
 }
 
@@ -52,11 +54,8 @@ void peer_reply(struct rig *rig, uint32_t age, bool reject, qr_index index)
 		.round = asked->round,
 		.rests = asked->rests,
 	};
-	if (asked->kind == QR_MESSAGE_HEARTBEAT) { /* the announcement of formats.c */
+	if (asked->kind == QR_MESSAGE_HEARTBEAT) /* its log_term is the announcement of level.c */
 		reply.hint_term = 0;
-		reply.log_term = STORE_FORMAT_NEWEST;
-		reply.last = reply.next_term = qr_nodes_of(asked->to);
-	}
 	if (asked->kind == QR_MESSAGE_PREPARE || asked->kind == QR_MESSAGE_PROMISE) {
 		reply.log_term = asked->log_term; /* of the PROMISE, or of the ADOPT */
 		peer_send(rig, asked->to, sent->group, &reply);

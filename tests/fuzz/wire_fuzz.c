@@ -116,9 +116,12 @@ static void check_messages(struct qr_reader *messages)
 	while (wire_next(messages, &message) == QR_OK) {
 		struct qr_writer writer = qr_writer_over(again, sizeof(again));
 
-		if (message.type == WIRE_READ && wire_next_read_repeated(messages, &message)) {
-			QR_ASSERT(messages->at == message.body.data + 2 * message.body.size_bytes +
-							  WIRE_MESSAGE_HEADER_BYTES);
+		if (message.type == WIRE_READ) {
+			size_t copies = wire_next_read_copies(messages, &message);
+
+			QR_ASSERT(messages->at + WIRE_MESSAGE_HEADER_BYTES ==
+				  message.body.data + copies * (message.body.size_bytes +
+								WIRE_MESSAGE_HEADER_BYTES));
 		}
 		if (message.type == WIRE_SESSION_OPEN || message.type == WIRE_SESSION_REPLY)
 			check_fence(messages);

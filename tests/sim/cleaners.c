@@ -57,8 +57,7 @@ void sim_cleaners_plan(struct sim_plan *plan)
 	plan->attributed_percent = between(&prng, 70, 100);
 	plan->tombstone_percent = between(&prng, 0, 30);
 	plan->trim_percent = one_in(&prng, 3) ? 10 : 0;
-	plan->upgrade_at_ns = one_in(&prng, 3) ? plan->calm_at_ns / 4 * between(&prng, 1, 4) : 0;
-	if (plan->upgrade_at_ns != 0)
+	if (one_in(&prng, 3))
 		plan->inline_max_bytes = 0;
 	if (one_in(&prng, 3)) {
 		plan->step_at_ns = plan->calm_at_ns / 8 * between(&prng, 2, 5);
@@ -86,16 +85,12 @@ void sim_cleaners_tend(struct sim_world *world, qr_node id)
 {
 	const struct sim_plan *plan = world->plan;
 	struct sim_node *node = &world->nodes[id];
-	struct store_support *support = &node->core->formats.support;
 	qr_ns age_ns = world->now_ns - world->start_ns;
 
 	if (plan->step_at_ns != 0) {
 		node->wall_offset_ns =
 			age_ns >= plan->step_at_ns && age_ns < plan->step_back_at_ns ? STEP_NS : 0;
 	}
-	/* Until the upgrade, the node takes its peers for release 0.3.0. */
-	support->nodes[STORE_FORMAT_PACKED] =
-		age_ns < plan->upgrade_at_ns ? 0 : support->nodes[STORE_FORMAT_CLOSABLE];
 	/* The guarded clock relies on a monotonic clock that is right, and that spans the step. */
 	world->has_stepped |= node->wall_offset_ns != 0;
 	world->has_lost_time |= node->clock_ppm > 1000 || node->clock_ppm < -1000 ||

@@ -11,7 +11,7 @@ qr_ns sim_cleaner_turn(struct sim_world *world, struct sim_client *client);
 /** The client's process has ended, perhaps in the middle of a round. */
 void sim_cleaner_kill(struct sim_client *client);
 /**
- * Call this before each turn of a node. It applies the plan's clock step and closed format gate.
+ * Call this before each turn of a node. It applies the plan's clock step .
  */
 void sim_cleaners_tend(struct sim_world *world, qr_node id);
 /** With `world->rereads`: all logs are compacted to their ends, and were then read whole. */

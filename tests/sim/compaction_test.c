@@ -27,7 +27,7 @@ static struct story *create(struct qr_log_settings settings)
 }
 
 /**
- * Records of 20 bytes fill their entries, and take 37 in a plain base. Format 4 is not available.
+ * Records of 20 bytes fill their entries, and take 37 in a plain base. 
  */
 static struct story *create_dense(struct qr_log_settings settings)
 {
@@ -39,17 +39,10 @@ static struct story *create_dense(struct qr_log_settings settings)
 	story->plan.turn_ns = 2 * STORY_MS;
 	story->plan.datagram_max = SIM_DATAGRAM_MAX;
 	story->plan.burst = 2000;
-	story->plan.upgrade_at_ns = STORY_FOR_EVER;
 	return story;
 }
 
-static void end_upgraded(struct story *story)
-{
-	story->plan.upgrade_at_ns = 0;
-	story_end(story);
-}
-
-static void a_larger_base_waits_for_the_upgrade(void **state)
+static void a_base_of_tiny_records_is_smaller_than_its_log(void **state)
 {
 	struct story *story = create_dense((struct qr_log_settings){0});
 	const struct sim_log *log = &story->world.oracle.logs[1];
@@ -59,16 +52,13 @@ static void a_larger_base_waits_for_the_upgrade(void **state)
 	story_begin(story);
 	story_run(story, 8 * STORY_SECOND);
 	end = log->record_count;
-	assert_true(log->base.end < end / 2);
-	assert_int_equal(story->world.count.compaction.packed, 0);
 	assert_int_equal(story->world.count.compaction.failures, 0);
-	story->plan.upgrade_at_ns = 0;
 	STORY_AWAIT(story, log->base.end >= end);
 	assert_true(log->base.size_bytes < 20 * log->base.end);
 	story_end(story);
 }
 
-static void deletions_do_not_wait_for_the_upgrade(void **state)
+static void tombstones_delete_among_tiny_records(void **state)
 {
 	struct story *story = create_dense((struct qr_log_settings){.tombstone_age_ms = 3000});
 
@@ -76,11 +66,10 @@ static void deletions_do_not_wait_for_the_upgrade(void **state)
 	story->plan.tombstone_percent = 50;
 	story_begin(story);
 	STORY_AWAIT(story, story->world.count.compaction.tombstones > 50);
-	assert_int_equal(story->world.count.compaction.packed, 0);
-	end_upgraded(story);
+	story_end(story);
 }
 
-static void retention_does_not_wait_for_the_upgrade(void **state)
+static void retention_deletes_tiny_records(void **state)
 {
 	const struct qr_log_settings limits[] = {{.retention_age_ms = 6000},
 						 {.retention_bytes = 400000}};
@@ -91,8 +80,7 @@ static void retention_does_not_wait_for_the_upgrade(void **state)
 
 		story_begin(story);
 		STORY_AWAIT(story, story->world.count.compaction.expired > 2000);
-		assert_int_equal(story->world.count.compaction.packed, 0);
-		end_upgraded(story);
+		story_end(story);
 	}
 }
 
@@ -292,9 +280,9 @@ static void a_former_base_prevents_offloading_until_all_of_it_is_trimmed(void **
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_larger_base_waits_for_the_upgrade),
-		cmocka_unit_test(deletions_do_not_wait_for_the_upgrade),
-		cmocka_unit_test(retention_does_not_wait_for_the_upgrade),
+		cmocka_unit_test(a_base_of_tiny_records_is_smaller_than_its_log),
+		cmocka_unit_test(tombstones_delete_among_tiny_records),
+		cmocka_unit_test(retention_deletes_tiny_records),
 		cmocka_unit_test(a_step_of_all_clocks_expires_nothing),
 		cmocka_unit_test(retention_waits_for_a_transaction_and_its_readers),
 		cmocka_unit_test(retention_by_age_frees_full_disks),

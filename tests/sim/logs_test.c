@@ -234,8 +234,7 @@ static void a_close_entry_that_is_cut_off_closes_nothing(void **state)
 	/* Only the old leader is asked again. */
 	assert_int_equal(dp_close_request(world->nodes[leader].core, replica(story, leader)),
 			 QR_NOT_LEADER);
-	assert_int_equal(dp_partition_format(replica(story, leader)->partition, UINT64_MAX),
-			 STORE_FORMAT_FIRST);
+	assert_int_equal(replica(story, leader)->partition->close_index, 0);
 	announce(world);
 	story_end(story);
 }

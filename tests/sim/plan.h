@@ -202,7 +202,6 @@ struct sim_plan {
 	uint32_t key_count;
 	uint32_t tombstone_percent;
 	uint32_t trim_percent; /* of rounds, at whose start an operator trims the log */
-	qr_ns upgrade_at_ns;   /* until then, the gate of log format 4 is closed */
 	qr_ns step_at_ns;      /* all wall clocks step 30 days ahead; 0: never */
 	qr_ns step_back_at_ns;
 

@@ -2,7 +2,6 @@
  * Logs that give up what is old, and nodes that were away meanwhile.
  */
 #include "consensus/wire/rows.h"
-#include "dataplane/node/cluster/support.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/status/status.h"
 #include "tests/sim/story.h"
@@ -417,8 +416,6 @@ static void a_replica_that_starts_later_calls_nothing_more_deleted(void **state)
 	uint32_t cut;
 
 	(void)state;
-	STORY_AWAIT(story, dp_formats_supporting(story->world.nodes[leader].core,
-						 STORE_FORMAT_HASHED) == ALL_OF_3);
 	cut = fill_from_the_next_snapshot(story, leader, late);
 	story_group(story, leader)->config.settings.retention_bytes = 0; /* the start stays */
 	story_run_acked(story, 500); /* the replica takes snapshots of its own */

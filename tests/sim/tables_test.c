@@ -133,29 +133,6 @@ static void many_groups_survive_cuts_snapshots_and_power_failures(void **state)
 	assert_int_not_equal(installs, 0);
 }
 
-static void the_format_switches_only_for_group_129_and_only_if_all_support_it(void **state)
-{
-	qr_nodes *support;
-	qr_nodes all;
-	uint32_t slot;
-
-	(void)state;
-	begin(4, ROWS);
-	for (uint32_t number = 0; number < QR_CURSORS_SMALL; number++)
-		assert_true(create(number));
-	assert_int_equal(leader()->partition->switched[STORE_FORMAT_PACKED], 0);
-	support = &core()->formats.support.nodes[STORE_FORMAT_PACKED];
-	all = *support;
-	*support = 0;
-	assert_int_equal(dp_cursors_find_room(core(), leader(), "new", 0, &slot), QR_TOO_LARGE);
-	assert_int_equal(dp_cursors_find_room(core(), leader(), "pod-0", INT64_MAX, &slot),
-			 QR_OUT_OF_RANGE);
-	*support = all;
-	assert_true(create(QR_CURSORS_SMALL));
-	assert_int_not_equal(leader()->partition->switched[STORE_FORMAT_PACKED], 0);
-	story_end(story);
-}
-
 static struct wire_assignment beat(uint32_t number, struct wire_heartbeat heartbeat)
 {
 	(void)snprintf(heartbeat.name, sizeof(heartbeat.name), "pod-%u", number);
@@ -190,7 +167,6 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(many_groups_survive_cuts_snapshots_and_power_failures),
-		cmocka_unit_test(the_format_switches_only_for_group_129_and_only_if_all_support_it),
 		cmocka_unit_test(relayed_leases_leave_room_and_all_leases_expire),
 	};
 

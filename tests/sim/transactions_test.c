@@ -824,22 +824,13 @@ static uint32_t repeat_through_faults(struct story *story, uint64_t key)
 	return commits;
 }
 
-/** Only snapshots of format 4 keep keys. */
-static bool is_packed(const struct story *story)
-{
-	return story_group(story, story_leader(story))->partition->switched[STORE_FORMAT_PACKED] !=
-	       0;
-}
-
 static void a_repeated_key_commits_exactly_once(void **state)
 {
 	struct story *story = begin(create(32));
 
 	(void)state;
-	assert_false(is_packed(story));
 	(void)commit_with_key(story, 1, 1);
 	assert_int_equal(result(story), QR_OK);
-	assert_true(is_packed(story));
 	for (uint64_t key = 2; key <= 40; key++)
 		assert_int_equal(repeat_through_faults(story, key), 1);
 	story_end(story);

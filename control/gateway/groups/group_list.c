@@ -154,7 +154,6 @@ static void note_name(struct kafka_request *request, const char name[NAME_BYTES]
 static enum kafka_step ask(struct kafka_query *query, const struct dp_question *question)
 {
 	query->cursor.op = WIRE_CURSOR_LIST;
-	query->cursor.wants_page = true;
 	return kafka_fanout_ask_cursor(query, question, (struct qr_span){0});
 }
 

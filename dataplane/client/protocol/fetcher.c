@@ -223,7 +223,6 @@ static void ask(struct dp_fetcher *fetcher, struct dp_client_turn *turn)
 		.offset = fetcher->next,
 		.wait_ms = wait_ms_of(fetcher, turn->now_ns),
 		.attributes = fetcher->config.attributes,
-		.combines = fetcher->config.attributes,
 		.undecided = fetcher->config.undecided,
 		.applied = fetcher->config.applied,
 		.resume_offset = fetcher->can_resume ? fetcher->piece_filled : 0,

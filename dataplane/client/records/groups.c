@@ -188,7 +188,6 @@ static bool begin_partition(struct query *query)
 {
 	query->partition = (uint32_t)query->item;
 	query->request.op = query->request.name[0] != '\0' ? WIRE_CURSOR_GET : WIRE_CURSOR_LIST;
-	query->request.wants_page = query->request.op == WIRE_CURSOR_LIST;
 	return true;
 }
 

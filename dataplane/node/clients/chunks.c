@@ -153,10 +153,6 @@ static inline void copy_chunk(struct dp_group *group, const struct store_chunk *
 	store_chunk_encode(to, chunk);
 	memcpy(to + STORE_CHUNK_HEADER_BYTES, body, chunk->body_bytes);
 	memset(to + used_bytes, 0, padded_bytes - used_bytes);
-	if (chunk->kind == WIRE_CHUNK_ATTRIBUTED)
-		store_entry_raise_format(group->log, STORE_FORMAT_ATTRIBUTED);
-	if (chunk->kind > WIRE_CHUNK_ATTRIBUTED)
-		store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
 	is_valid = chunk->session == 0 ||
 		   dp_sessions_apply_chunk(group->sessions, dp_append_place(group), chunk,
 					   next_offset(group));
@@ -168,13 +164,8 @@ static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, const uint8_t *body, bool is_urgent)
 {
 	const struct store_chunk stored = stored_form(group, chunk);
-	bool is_packed = chunk->kind == WIRE_CHUNK_BASE &&
-			 wire_piece_is_packed((struct qr_span){body, chunk->total_bytes});
-	enum qr_error error =
-		is_packed ? dp_format_refusal(core, group, STORE_FORMAT_PACKED) : QR_OK;
+	enum qr_error error = QR_OK;
 
-	if (is_packed && !dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED))
-		return QR_UNSUPPORTED; /* The cleaner then writes plain pieces. */
 	if (chunk->is_conditional) {
 		error = dp_partition_check_offset(group->partition, chunk->expected_offset,
 						  next_offset(group));
@@ -185,8 +176,6 @@ static enum qr_error add_chunk(struct dp_core *core, struct dp_group *group,
 		return error;
 	copy_chunk(group, &stored, body);
 	dp_pieces_note(&group->partition->pieces, &stored, dp_clock_stamp(core));
-	if (is_packed)
-		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	group->leader.linger_until_ns = 0;
 	return QR_OK;
 }
@@ -210,28 +199,6 @@ static enum qr_error advance_cursor(struct dp_core *core, struct dp_group *group
 			       : QR_OK;
 	}
 	return dp_cursors_advance(core, group, &part->offset);
-}
-
-/**
- * Only snapshots of format 4 keep the index of aborts, idempotency keys and large tables. A relayed
- * claim switches the log now if its cursor needs that: its commit must not wait for the gate.
- */
-static bool wants_packed(const struct dp_core *core, const struct dp_group *group,
-			 const struct wire_part *header, const struct store_chunk *chunk)
-{
-	const struct dp_partition_state *state = group->partition;
-	const struct wire_claim *claim = &header->offset;
-
-	if (chunk->subject == WIRE_RELAYED_SUBJECT && claim->name[0] != '\0' &&
-	    dp_cursors_format(state, claim->name, claim->until) == STORE_FORMAT_PACKED)
-		return true;
-	if (chunk->subject == WIRE_RELAYED_SUBJECT && header->holder.member != 0 &&
-	    header->is_first)
-		return true; /* Release 0.3.0 would restore the memo of the passed part. */
-	if (chunk->effect == STORE_EFFECT_JOIN && wire_claim_is_key(&header->holder))
-		return true;
-	return (chunk->effect == STORE_EFFECT_ABORT || dp_partition_fills_format_3(state)) &&
-	       dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED);
 }
 
 enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group,
@@ -262,10 +229,7 @@ enum qr_error dp_chunks_append_part(struct dp_core *core, struct dp_group *group
 	copy_chunk(group, chunk, body);
 	is_valid = dp_transactions_apply(&group->partition->transactions, &placed);
 	QR_ASSERT(is_valid);
-	if (wants_packed(core, group, header, chunk) &&
-	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
-		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
-	/* Only relayed.c lets such a chunk come here, after it has asked the gate. */
+	/* Long timeouts, and participants beyond the first page, need format 5. */
 	if (chunk->effect == STORE_EFFECT_JOIN && (header->timeout_ms > WIRE_OPEN_MAX_MS ||
 						   group->partition->transactions.page_count != 0))
 		store_entry_raise_format(group->log, STORE_FORMAT_PAGED);
@@ -307,7 +271,7 @@ static enum qr_error add_part(struct dp_core *core, struct dp_group *group,
 
 	QR_ASSERT(error == QR_OK); /* dp_chunks_check has accepted the body */
 	if (dp_group_is_internal(group))
-		return QR_DENIED; /* not even as a vote, which would switch the log's format */
+		return QR_DENIED;
 	if (header.timeout_ms > WIRE_OPEN_MAX_MS)
 		return QR_MALFORMED;
 	if (chunk->kind == WIRE_CHUNK_RELAYED)
@@ -317,16 +281,10 @@ static enum qr_error add_part(struct dp_core *core, struct dp_group *group,
 		return QR_DENIED; /* Only gateways may write as this subject. */
 	if (header.op <= WIRE_PART_PREPARE)
 		stored.refusal = (uint8_t)part_refusal(core, group, &header, from);
+	/* The daemons keep the subjects' idempotency keys apart, so only they send keys. */
 	if (header.op <= WIRE_PART_PREPARE && stored.refusal == QR_OK &&
-	    wire_claim_is_key(&header.holder)) {
-		/* The daemons keep the subjects' idempotency keys apart, so only they send keys. */
-		error = dp_callers_hold_key(core, from)
-				? dp_format_refusal(core, group, STORE_FORMAT_PACKED)
-				: QR_DENIED;
-		if (error == QR_BUSY)
-			return error;
-		stored.refusal = (uint8_t)error;
-	}
+	    wire_claim_is_key(&header.holder) && !dp_callers_hold_key(core, from))
+		stored.refusal = QR_DENIED;
 	return dp_chunks_append_part(core, group, &header, &stored, body);
 }
 
@@ -363,43 +321,12 @@ static enum qr_error add_control_chunk(struct dp_core *core, struct dp_group *gr
 	return QR_OK;
 }
 
-/** True if a checked chunk has a record that a replica of release 0.3.0 could not serve. */
-static bool has_wide_record(const struct wire_chunk *chunk, const uint8_t *body)
-{
-	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
-	struct wire_base_piece piece;
-	size_t gap_bytes = 0;
-
-	if (chunk->kind == WIRE_CHUNK_PART) {
-		(void)qr_read_bytes(&reader, qr_read_u32(&reader));
-	} else if (chunk->kind == WIRE_CHUNK_BASE &&
-		   wire_get_base_piece((struct qr_span){body, chunk->total_bytes}, &piece) ==
-			   QR_OK &&
-		   !piece.is_packed) {
-		reader.at = piece.survivors.data;
-		gap_bytes = WIRE_SURVIVOR_HEADER_BYTES;
-	} else if (chunk->kind != WIRE_CHUNK_ATTRIBUTED) {
-		return false;
-	}
-	while (qr_reader_left(&reader) != 0 && qr_read_bytes(&reader, gap_bytes) != NULL) {
-		struct qr_span record = {.size_bytes = qr_read_u32(&reader)};
-
-		record.data = qr_read_bytes(&reader, record.size_bytes);
-		if (record.data != NULL && wire_record_is_wide(record))
-			return true;
-	}
-	return false;
-}
-
 enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 			       const struct wire_chunk *chunk, const uint8_t *body,
 			       const struct dp_address *from)
 {
-	bool is_wide = group->leader.spilling == NULL && has_wide_record(chunk, body);
-	enum qr_error error = is_wide ? dp_format_refusal(core, group, STORE_FORMAT_PACKED) : QR_OK;
+	enum qr_error error;
 
-	if (error != QR_OK)
-		return error;
 	if (chunk->kind == WIRE_CHUNK_BASE &&
 	    (dp_group_is_internal(group) || !dp_callers_hold_key(core, from))) {
 		error = QR_DENIED;
@@ -412,8 +339,6 @@ enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 	}
 	if (error == QR_OK && core->guard.has_quotas)
 		dp_quota_charge(core, from, QR_APPENDS, chunk->total_bytes);
-	if (error == QR_OK && is_wide)
-		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	if (error == QR_OK && chunk->kind == WIRE_CHUNK_BASE && dp_room_is_full(core, group))
 		dp_append_flush(core, group); /* no record may share an entry that uses a reserve */
 	if (error == QR_OK)

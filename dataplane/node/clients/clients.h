@@ -167,17 +167,13 @@ QR_MUST_USE enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_gro
 					     const struct wire_claim *claim);
 /**
  * Find the slot of a cursor, or a free one for it, in which the log can hold this offset.
- * Errors: QR_TOO_LARGE; QR_OUT_OF_RANGE; QR_BUSY.
+ * Errors: QR_TOO_LARGE; QR_BUSY.
  */
 QR_MUST_USE enum qr_error dp_cursors_find_room(struct dp_core *core, struct dp_group *group,
-					       const char *name, qr_offset offset,
-					       uint32_t *ret_slot);
+					       const char *name, uint32_t *ret_slot);
 /** Write a cursor that has only a name and a note. Errors: QR_BUSY; those of dp_append_open. */
 QR_MUST_USE enum qr_error dp_cursors_set_note(struct dp_core *core, struct dp_group *group,
 					      uint32_t slot, const char *name, struct qr_note note);
-/** The log format that a write or a claim of this cursor needs. */
-enum store_format dp_cursors_format(const struct dp_partition_state *state, const char *name,
-				    qr_offset offset);
 /** Encode a queued reply, and fill its page. */
 void dp_cursors_put(struct dp_core *core, struct qr_writer *writer, const struct dp_reply *queued);
 /** Delete a cursor. Call this again until it returns true: the deletion is then committed. */

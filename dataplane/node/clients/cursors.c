@@ -25,10 +25,9 @@ static bool is_same_name(const char *a, const char *b)
 }
 
 /** The first slot from `slot` on with a consumer group's committed cursor, or DP_ROW_NONE. */
-static uint32_t next_listed(const struct dp_group *group, uint32_t slot, bool is_paged)
+static uint32_t next_listed(const struct dp_group *group, uint32_t slot)
 {
-	for (; slot < group->partition->cursors.slots.used && (is_paged || slot < QR_CURSORS_SMALL);
-	     slot++) {
+	for (; slot < group->partition->cursors.slots.used; slot++) {
 		char first = committed(group, slot)->name[0];
 
 		if (first != '\0' && first != QR_NAME_OF_TRANSACTOR)
@@ -58,7 +57,7 @@ static void answer(struct dp_core *core, const struct dp_group *group,
 		head.tail = store_log_tail(group->log);
 	}
 	if (head.status == QR_OK && slot != DP_ROW_NONE) {
-		uint32_t next = next_listed(group, slot + 1, asker->wants_page);
+		uint32_t next = next_listed(group, slot + 1);
 
 		head.cursor = *committed(group, slot);
 		head.next_slot = next != DP_ROW_NONE ? next : 0;
@@ -81,7 +80,7 @@ void dp_cursors_put(struct dp_core *core, struct qr_writer *writer, const struct
 	reply.page.data = page.at;
 	while (reply.has_page && reply.next_slot != 0 && !page.failed && group != NULL &&
 	       dp_group_is_leader(group)) {
-		uint32_t slot = next_listed(group, reply.next_slot, true);
+		uint32_t slot = next_listed(group, reply.next_slot);
 
 		if (slot == DP_ROW_NONE) {
 			reply.next_slot = 0;
@@ -123,32 +122,14 @@ static uint32_t count_reserved(const struct dp_partition_state *state, const cha
 	return count;
 }
 
-enum store_format dp_cursors_format(const struct dp_partition_state *state, const char *name,
-				    qr_offset offset)
-{
-	bool is_new = name[0] != '\0' && dp_cursor_named(&state->cursors, name)->name[0] == '\0';
-
-	if (offset > state->committed_end ||
-	    (is_new &&
-	     state->cursors.slots.count + count_reserved(state, name) >= QR_CURSORS_SMALL))
-		return STORE_FORMAT_PACKED;
-	return STORE_FORMAT_CLOSABLE;
-}
-
 static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32_t slot,
 			    struct qr_cursor cursor, bool is_urgent)
 {
 	uint8_t bytes[DP_CURSOR_ENTRY_MAX_BYTES];
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
-	enum store_format format =
-		slot < QR_CURSORS_SMALL
-			? dp_cursors_format(group->partition, cursor.name, cursor.offset)
-			: STORE_FORMAT_PACKED;
 	bool is_cleaner = wire_is_base_cursor(cursor.name);
 	enum qr_error error = dp_append_refusal(core, group, is_urgent || is_cleaner);
 
-	if (error == QR_OK)
-		error = dp_format_refusal(core, group, format);
 	if (error != QR_OK)
 		return error;
 	if (!dp_cursors_can_write(&group->partition->cursors, group->partition->applied))
@@ -164,7 +145,6 @@ static enum qr_error append(struct dp_core *core, struct dp_group *group, uint32
 	qr_cursor_write(&writer, &cursor);
 	memcpy(store_entry_take(group->log, (uint32_t)qr_writer_size(&writer)), bytes,
 	       qr_writer_size(&writer));
-	store_entry_raise_format(group->log, format);
 	dp_append_propose(core, group);
 	return QR_OK;
 }
@@ -212,16 +192,6 @@ static uint32_t find_unused(const struct dp_core *core, const struct dp_group *g
 	return unused;
 }
 
-/** Prefer the slots that clients of 0.3.0 can list. */
-static uint32_t find_vacant(const struct dp_cursors *cursors)
-{
-	for (uint32_t s = 0; s < QR_CURSORS_SMALL; s++) {
-		if (dp_cursor_newest(cursors, s)->name[0] == '\0')
-			return s;
-	}
-	return dp_rows_vacant(&cursors->slots);
-}
-
 /**
  * Find a slot for a new cursor. A claim keeps its cursor's slot, or a free one, so the commit of
  * its transaction always finds room.
@@ -235,37 +205,24 @@ static enum qr_error make_room(struct dp_core *core, struct dp_group *group, con
 	const struct dp_cursors *cursors = &group->partition->cursors;
 	uint32_t taken = cursors->slots.count + count_reserved(group->partition, name);
 	uint32_t limit = cursors->slots.capacity - DP_CURSORS_SPARE;
-	enum qr_error error = taken >= QR_CURSORS_SMALL
-				      ? dp_format_refusal(core, group, STORE_FORMAT_PACKED)
-				      : QR_OK;
 	uint32_t unused = DP_ROW_NONE;
+	enum qr_error error;
 	bool is_full;
 
-	if (error == QR_BUSY || cursors->freed > group->partition->applied)
+	if (cursors->freed > group->partition->applied)
 		return QR_BUSY;
-	*ret_slot = find_vacant(cursors);
+	*ret_slot = dp_rows_vacant(&cursors->slots);
 	if (*ret_slot == cursors->slots.capacity)
 		return QR_TOO_LARGE;
 	if (is_permanent(name) || dp_transactions_have_claim(group->partition, name))
 		return QR_OK;
-	is_full = error != QR_OK || taken >= limit ||
-		  is_over_quota(cursors, creator, DP_SUBJECT_QUOTA(limit));
+	is_full = taken >= limit || is_over_quota(cursors, creator, DP_SUBJECT_QUOTA(limit));
 	if (is_full || (name[0] == QR_NAME_OF_TRANSACTOR && taken >= limit / 2))
 		unused = find_unused(core, group, is_full);
 	if (unused == DP_ROW_NONE)
 		return is_full ? QR_TOO_LARGE : QR_OK;
 	error = append(core, group, unused, (struct qr_cursor){0}, false);
 	return error == QR_OK ? QR_BUSY : error;
-}
-
-/** Release 0.3.0 takes no offset beyond the end. Errors: QR_OUT_OF_RANGE; QR_BUSY. */
-static enum qr_error check_offset(struct dp_core *core, struct dp_group *group, qr_offset offset)
-{
-	enum qr_error error = offset > group->partition->committed_end
-				      ? dp_format_refusal(core, group, STORE_FORMAT_PACKED)
-				      : QR_OK;
-
-	return error == QR_UNSUPPORTED ? QR_OUT_OF_RANGE : error;
 }
 
 /* ---- writes ---- */
@@ -301,9 +258,7 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 	if (request->offset > partition->committed_end &&
 	    (request->slot == 0 || wire_is_base_cursor(request->name)))
 		return QR_OUT_OF_RANGE;
-	error = check_offset(core, group, request->offset);
-	if (error == QR_OK && !exists)
-		error = make_room(core, group, request->name, subject, slot);
+	error = exists ? QR_OK : make_room(core, group, request->name, subject, slot);
 	cursor.offset = request->offset;
 	cursor.member = request->member;
 	cursor.note = request->note;
@@ -331,14 +286,10 @@ enum qr_error dp_cursors_advance(struct dp_core *core, struct dp_group *group,
 }
 
 enum qr_error dp_cursors_find_room(struct dp_core *core, struct dp_group *group, const char *name,
-				   qr_offset offset, uint32_t *ret_slot)
+				   uint32_t *ret_slot)
 {
-	enum qr_error error = check_offset(core, group, offset);
-
 	*ret_slot = dp_cursors_find(&group->partition->cursors, name, group->partition->last);
-	return error != QR_OK || *ret_slot != DP_ROW_NONE
-		       ? error
-		       : make_room(core, group, name, 0, ret_slot);
+	return *ret_slot != DP_ROW_NONE ? QR_OK : make_room(core, group, name, 0, ret_slot);
 }
 
 enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
@@ -347,7 +298,7 @@ enum qr_error dp_cursors_replace(struct dp_core *core, struct dp_group *group,
 	const struct dp_cursors *cursors = &group->partition->cursors;
 	struct qr_cursor cursor;
 	uint32_t slot;
-	enum qr_error error = dp_cursors_find_room(core, group, claim->name, claim->until, &slot);
+	enum qr_error error = dp_cursors_find_room(core, group, claim->name, &slot);
 
 	if (error != QR_OK)
 		return error;
@@ -396,19 +347,15 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 		.client = from,
 		.request = request->request,
 		.wants_ages = !lists && request->slot == WIRE_CURSOR_WITH_AGES,
-		.wants_page = request->wants_page,
-		.is_unbounded = lists ? request->wants_page : request->slot != 0,
+		.wants_page = lists,
+		.is_unbounded = lists || request->slot != 0,
 		.is_claimed = !lists && dp_transactions_have_claim(group->partition, request->name),
 	};
-	uint32_t slot = lists ? next_listed(group, request->slot, request->wants_page)
+	uint32_t slot = lists ? next_listed(group, request->slot)
 			      : dp_cursors_find(cursors, request->name, group->partition->applied);
 
 	if (wire_is_base_cursor(request->name))
 		dp_cleaning_hear(core, group, request);
-	/* A leader of an older release would apply retention to a state machine's records. */
-	if (status == QR_OK && dp_level_is_below(core, WIRE_LEVEL_0_5_0) &&
-	    strcmp(request->name, WIRE_MACHINE_CURSOR) == 0)
-		status = QR_UNSUPPORTED;
 	if (status == QR_OK && writes && asker.is_claimed)
 		status = QR_BUSY;
 	if (status == QR_OK && writes) {

@@ -23,7 +23,7 @@ static enum qr_error append_grant(struct dp_core *core, struct dp_group *group,
 	struct dp_election *election = &group->leader.election;
 	const struct dp_fence *fence = &group->partition->fence;
 	uint32_t slot;
-	enum qr_error error = dp_cursors_find_room(core, group, WIRE_ELECTION_CURSOR, 0, &slot);
+	enum qr_error error = dp_cursors_find_room(core, group, WIRE_ELECTION_CURSOR, &slot);
 
 	if (error == QR_OK && (election->spare_epoch == 0 || election->spare_epoch != fence->epoch))
 		error = dp_producers_take_fence(core, group);

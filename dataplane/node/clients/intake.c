@@ -41,8 +41,6 @@ static struct wire_refusal refusal_details(const struct dp_core *core, const str
 		return (struct wire_refusal){.quiet_us = quiet_us(core, group)};
 	if (status == QR_TOO_LARGE)
 		return (struct wire_refusal){.record_max_bytes = core->config.record_max_bytes};
-	if (status == QR_UNSUPPORTED)
-		return (struct wire_refusal){.obstacle = group->leader.gate.obstacle};
 	if (status == QR_CONFLICT)
 		return (struct wire_refusal){.end = group->partition->committed_end};
 	return (struct wire_refusal){.retry_us = status == QR_BUSY ? DP_BUSY_RETRY_US : 0};
@@ -75,7 +73,7 @@ static struct dp_reply *refuse(struct dp_core *core, const struct dp_group *grou
 /* ---- checks ---- */
 
 /** A base must keep its records even if the log's limit has been lowered since. */
-static enum qr_error spill_refusal(struct dp_core *core, struct dp_group *group,
+static enum qr_error spill_refusal(const struct dp_core *core, const struct dp_group *group,
 				   const struct wire_chunk *chunk)
 {
 	uint64_t max_bytes = core->config.spill_max_bytes;
@@ -85,7 +83,7 @@ static enum qr_error spill_refusal(struct dp_core *core, struct dp_group *group,
 	if (max_bytes == 0 || chunk->total_bytes > max_bytes + DP_SPILL_HEAD_MAX_BYTES ||
 	    dp_group_is_internal(group))
 		return QR_TOO_LARGE;
-	return dp_format_refusal(core, group, STORE_FORMAT_PACKED);
+	return QR_OK;
 }
 
 /** Check all but the body. QR_OK: the chunk is next. Errors: as dp_partition_check_chunk. */
@@ -102,10 +100,6 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 		dp_group_touch(group);
 	if (error == QR_OK && dp_chunk_must_spill(core, chunk))
 		error = spill_refusal(core, group, chunk);
-	if (error == QR_OK && chunk->kind == WIRE_CHUNK_ATTRIBUTED)
-		error = dp_format_refusal(core, group, STORE_FORMAT_ATTRIBUTED);
-	if (error == QR_OK && chunk->kind >= WIRE_CHUNK_PART)
-		error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
 	return error;
 }
 

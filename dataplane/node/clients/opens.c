@@ -2,7 +2,7 @@
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/edge/quota.h"
 
-static struct wire_fence fence_of(const struct dp_group *group, enum qr_error status)
+static struct wire_fence fence_of(const struct dp_group *group)
 {
 	const struct dp_fence *fence = dp_partition_applied_fence(group->partition);
 
@@ -11,8 +11,6 @@ static struct wire_fence fence_of(const struct dp_group *group, enum qr_error st
 		.fencing = fence->is_held ? WIRE_FENCING_HOLD : WIRE_FENCING_NONE,
 		.epoch = fence->epoch,
 		.end = group->partition->committed_end,
-		.obstacle = status == QR_UNSUPPORTED ? group->leader.gate.obstacle
-						     : (struct wire_obstacle){0},
 	};
 }
 
@@ -38,7 +36,7 @@ void dp_opens_reply(struct dp_core *core, const struct dp_open *open, enum qr_er
 	};
 	dp_quota_limit_session(core, &open->to, &reply->session);
 	if (open->wants_fence)
-		reply->session.fence = fence_of(group, status);
+		reply->session.fence = fence_of(group);
 }
 
 struct dp_open *dp_opens_remember(struct dp_core *core, const struct dp_open *request)

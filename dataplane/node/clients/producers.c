@@ -45,25 +45,12 @@ static bool is_in_transaction(const struct dp_group *group, uint32_t row)
 	return false;
 }
 
-/** Switch the open entry's log to a format whose snapshots have room for all evicted sessions. */
-static void keep_evicted(struct dp_core *core, struct dp_group *group)
-{
-	enum store_format format =
-		dp_partition_fills_format_3(group->partition) &&
-				dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED)
-			? STORE_FORMAT_PACKED
-			: STORE_FORMAT_CLOSABLE;
-
-	if (dp_format_is_ready(core, group, format))
-		store_entry_raise_format(group->log, format);
-}
-
 /**
  * Choose the session to expire to make room for a new one; 0 if the table has room.
  * Errors: QR_BUSY  earlier expiries must commit first, or all clients were active very recently.
  */
 static enum qr_error find_victim(struct dp_core *core, struct dp_group *group,
-				 uint64_t *ret_session, bool *ret_is_relayed)
+				 uint64_t *ret_session)
 {
 	uint32_t quiet;
 
@@ -78,9 +65,6 @@ static enum qr_error find_victim(struct dp_core *core, struct dp_group *group,
 	if (quiet == DP_SESSION_NONE || may_be_in_use(core, group, quiet) ||
 	    dp_sessions_expiring(group->sessions) >= DP_SESSIONS_EXPIRING_MAX)
 		return QR_BUSY;
-	*ret_is_relayed = wire_session_is_relayed(dp_sessions_nonce(group->sessions, quiet));
-	if (*ret_is_relayed && dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE) == QR_BUSY)
-		return QR_BUSY; /* Earlier formats cannot keep the evicted session. */
 	*ret_session = dp_sessions_id(group->sessions, quiet);
 	return QR_OK;
 }
@@ -105,17 +89,15 @@ static enum qr_error find_predecessor(const struct dp_group *group, const uint64
 	return QR_OK;
 }
 
-/** Errors: QR_DENIED for the daemons' logs; of dp_partition_check_open and dp_format_refusal. */
-static enum qr_error check_fence(struct dp_core *core, struct dp_group *group,
-				 const struct wire_fence *request, enum store_fencing *ret_fencing)
+/** Errors: QR_DENIED for the daemons' logs; those of dp_partition_check_open. */
+static enum qr_error check_fence(const struct dp_group *group, const struct wire_fence *request,
+				 enum store_fencing *ret_fencing)
 {
 	enum qr_error error = dp_partition_check_open(group->partition, request, ret_fencing);
 
-	if (error != QR_OK || *ret_fencing == STORE_FENCE_KEEP)
-		return error;
-	if (dp_group_is_internal(group))
+	if (error == QR_OK && *ret_fencing != STORE_FENCE_KEEP && dp_group_is_internal(group))
 		return QR_DENIED;
-	return dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
+	return error;
 }
 
 /** Propose an entry that opens the session, and that expires another one if the table is full. */
@@ -126,15 +108,14 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	struct store_session_change open = {.op = STORE_SESSION_OPEN,
 					    .nonce = {request->nonce[0], request->nonce[1]}};
 	struct store_session_change expire = {.op = STORE_SESSION_EXPIRE};
-	bool evicts_relayed = false;
 	enum qr_error error = wire_session_is_guest(request->nonce)
 				      ? QR_OK
-				      : check_fence(core, group, &request->fence, &open.fencing);
+				      : check_fence(group, &request->fence, &open.fencing);
 
 	if (error == QR_OK && wire_session_is_relayed(request->nonce))
 		error = find_predecessor(group, request->nonce, &expire.session);
 	if (error == QR_OK && expire.session == 0)
-		error = find_victim(core, group, &expire.session, &evicts_relayed);
+		error = find_victim(core, group, &expire.session);
 	if (error != QR_OK)
 		return error;
 	dp_append_flush(core, group);
@@ -147,10 +128,6 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 		put_change(core, group, &expire);
 	open.session = store_entry_index(group->log) << STORE_SESSION_NUMBER_BITS;
 	put_change(core, group, &open);
-	if (open.fencing != STORE_FENCE_KEEP)
-		store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
-	if (evicts_relayed && !dp_group_is_internal(group))
-		keep_evicted(core, group);
 	dp_append_propose(core, group);
 	return QR_OK;
 }

@@ -302,7 +302,7 @@ static enum qr_error find_record(struct dp_core *core, struct dp_read *read, str
 static bool can_combine(const struct dp_read *read, const struct dp_slice *slice,
 			const struct qr_writer *writer)
 {
-	return read->combines && read->base.end == 0 && !slice->records.last &&
+	return read->attributes && read->base.end == 0 && !slice->records.last &&
 	       read->spilled.count == 0 &&
 	       (!slice->full || slice->records.is_lent ||
 		slice->records.kind == WIRE_CHUNK_OPAQUE) &&
@@ -351,7 +351,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 	}
 	if (slice.records.count == 0 && !read->time_only) {
 		/* A record is malformed only if the leader that appended it did not check it. */
-		refuse(core, read, slice.is_too_wide ? QR_VERSION : QR_CORRUPT);
+		refuse(core, read, QR_CORRUPT);
 		return QR_NOT_FOUND;
 	}
 	do { /* The next call deals with whatever prevents a further slice. */
@@ -656,7 +656,6 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 		.left_bytes =
 			request->max_bytes == 0 && !request->attributes ? 1 : request->max_bytes,
 		.attributes = request->attributes,
-		.combines = request->combines,
 		.borrows = request->memory_id != 0 && request->memory_id == core->config.shared_id,
 		.time_only = time_only,
 		.uncommitted = gets_aborted || request->undecided,

@@ -11,16 +11,13 @@
 /** Why the partition takes nothing of a relayed transaction now; QR_OK if it does. */
 static enum qr_error partition_refusal(struct dp_core *core, struct dp_group *group)
 {
-	enum qr_error error;
-
 	if (dp_group_is_internal(group))
 		return QR_DENIED;
 	if (group->config.settings.durability == WIRE_DURABLE_MEMORY)
 		return QR_CONFIG;
 	if (core->now_ns < group->leader.draining_until_ns)
 		return QR_UNKNOWN_GROUP;
-	error = dp_append_refusal(core, group, false);
-	return error == QR_OK ? dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE) : error;
+	return dp_append_refusal(core, group, false);
 }
 
 static enum qr_error refusal(struct dp_core *core, struct dp_group *group,
@@ -33,7 +30,7 @@ static enum qr_error refusal(struct dp_core *core, struct dp_group *group,
 
 /**
  * A skip spends a new session's first sequences, so that a Kafka producer continues at its own. It
- * is stored as a refused chunk, which takes no offsets, and which release 0.3.0 understands.
+ * is stored as a refused chunk, which takes no offsets.
  */
 static enum qr_error append_skip(struct dp_core *core, struct dp_group *group,
 				 const struct wire_part *header, struct store_chunk *chunk,
@@ -152,37 +149,17 @@ void dp_relayed_describe(const struct dp_group *group, const struct wire_step *s
 	}
 }
 
-/** The gate for a format that no client can ask for before the upgrade is confirmed. */
-static enum qr_error format_refusal(struct dp_core *core, struct dp_group *group,
-				    enum store_format format)
-{
-	return dp_format_is_confirmed(core, group, format) ? dp_format_refusal(core, group, format)
-							   : QR_UNSUPPORTED;
-}
-
-/**
- * Add the header's participants that the part lacks.
- * Errors: those of a write. Without log format 5, QR_TOO_LARGE for a second page, and
- *         QR_UNSUPPORTED for a long timeout.
- */
+/** Add the header's participants that the part lacks. Errors: those of a write. */
 static enum qr_error enlist(struct dp_core *core, struct dp_group *group,
 			    const struct dp_transaction *part, struct wire_part header)
 {
 	uint8_t missing[WIRE_PAGE_BYTES];
-	enum qr_error error = QR_OK;
-	bool needs_page;
+	enum qr_error error;
 
 	header.participants = dp_participants_find_missing(part, header.participants, missing);
 	if (part != NULL && header.participants.size_bytes == 0)
 		return QR_OK;
-	needs_page =
-		part != NULL && dp_participants_need_page(part, header.participants.size_bytes);
-	if (needs_page || header.timeout_ms > WIRE_OPEN_MAX_MS)
-		error = format_refusal(core, group, STORE_FORMAT_PAGED);
-	if (error == QR_UNSUPPORTED && needs_page)
-		return QR_TOO_LARGE;
-	if (error == QR_OK)
-		error = refusal(core, group, &header);
+	error = refusal(core, group, &header);
 	return error == QR_OK ? dp_steps_write(core, group, &header, WIRE_RELAYED_SUBJECT) : error;
 }
 
@@ -207,10 +184,8 @@ static enum qr_error join_home(struct dp_core *core, struct dp_group *group,
 	header->is_first &= part != NULL && part->marked != 0 &&
 			    part->holder.member + WIRE_ENDING_COMMITTED == step->memo;
 	if (header->is_first) {
-		enum qr_error error = format_refusal(core, group, STORE_FORMAT_PACKED);
-
 		header->id.number = next_number(core, group);
-		return error == QR_OK ? enlist(core, group, NULL, *header) : error;
+		return enlist(core, group, NULL, *header);
 	}
 	if (part != NULL ? part->marked != 0 || part->holder.member != header->holder.member
 			 : memo_of(group, step->id.transactor) != step->memo)
@@ -275,7 +250,7 @@ static enum qr_error claim(struct dp_core *core, struct dp_group *group,
 		return QR_STALE;
 	error = refusal(core, group, header);
 	if (error == QR_OK && offset->member != 0)
-		error = dp_cursors_find_room(core, group, offset->name, offset->until, &slot);
+		error = dp_cursors_find_room(core, group, offset->name, &slot);
 	if (error == QR_OK)
 		error = dp_steps_write(core, group, header, WIRE_RELAYED_SUBJECT);
 	return error == QR_ABORTED ? QR_OK : error; /* the answer shows that the part is not open */

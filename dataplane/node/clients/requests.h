@@ -182,7 +182,6 @@ struct dp_read {
 	bool gets_aborted;     /* WIRE_REQUEST_UNCOMMITTED, or `time_only` */
 	bool wants_base_end;   /* WIRE_READ_BASE_END */
 	bool is_small;	       /* WIRE_REQUEST_SMALL */
-	bool combines;	       /* the client accepts several slices in a datagram */
 	bool borrows;	       /* the client has mapped the cache */
 	bool waits;	       /* the client asked to wait for new records */
 	qr_ns until_ns;	       /* when that wait ends */

@@ -89,12 +89,6 @@ static inline bool count_record(struct dp_slice *slice, struct dp_read *read, si
 	return true;
 }
 
-/** A client of a release up to 0.3.0 would drop a wide record, and ask for it again for ever. */
-static bool is_too_wide(const struct dp_read *read, struct qr_span record)
-{
-	return !read->combines && wire_record_is_wide(record);
-}
-
 /** Copy as many records as fit, unchanged. */
 static void add_records(struct dp_slice *slice, struct dp_read *read, struct qr_reader reader)
 {
@@ -105,11 +99,7 @@ static void add_records(struct dp_slice *slice, struct dp_read *read, struct qr_
 		struct qr_span record = {.size_bytes = qr_read_u32(&reader)};
 
 		record.data = qr_read_bytes(&reader, record.size_bytes);
-		slice->is_too_wide = record.data != NULL &&
-				     slice->records.kind == WIRE_CHUNK_ATTRIBUTED &&
-				     is_too_wide(read, record);
-		if (record.data == NULL || slice->is_too_wide ||
-		    !count_record(slice, read, slice->bytes + bytes, record))
+		if (record.data == NULL || !count_record(slice, read, slice->bytes + bytes, record))
 			break;
 		bytes += LENGTH_BYTES + record.size_bytes;
 	}
@@ -185,13 +175,10 @@ static void add_aborted(struct dp_slice *slice, struct dp_read *read, qr_offset 
 	read->next = end;
 }
 
-/** The slice stays empty. A client of a release up to 0.3.0 cannot resume inside a record. */
-static void note_spilled(struct dp_slice *slice, const struct dp_read *read,
-			 struct dp_spilled spilled, struct qr_span body)
+/** The slice stays empty. */
+static void note_spilled(struct dp_slice *slice, struct dp_spilled spilled, struct qr_span body)
 {
-	slice->is_too_wide = read->attributes && !read->combines;
-	if (slice->records.count == 0 && !slice->is_too_wide &&
-	    store_spill_get(body, &spilled.reference))
+	if (slice->records.count == 0 && store_spill_get(body, &spilled.reference))
 		slice->spilled = spilled;
 }
 
@@ -263,7 +250,7 @@ void dp_slice_fill(struct dp_slice *slice, struct dp_read *read, qr_offset first
 		if (chunk.effect != STORE_EFFECT_PLAIN && !unwrap(slice, read, &chunk, &body, end))
 			return;
 		if (chunk.codec == STORE_CODEC_SPILLED) {
-			note_spilled(slice, read,
+			note_spilled(slice,
 				     (struct dp_spilled){.kind = chunk.kind,
 							 .count = chunk.count,
 							 .offset = first,
@@ -304,11 +291,6 @@ void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
 	while (wire_next_survivor(&reader, &survivor) && survivor.offset < end) {
 		uint32_t size_bytes =
 			WIRE_SURVIVOR_HEADER_BYTES + (uint32_t)survivor.record.size_bytes;
-		bool goes_alone =
-			piece->is_spilled ||
-			is_too_wide(read,
-				    (struct qr_span){survivor.record.data + LENGTH_BYTES,
-						     survivor.record.size_bytes - LENGTH_BYTES});
 
 		if (survivor.offset < read->next)
 			continue;
@@ -317,7 +299,7 @@ void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
 		if (read->time_only)
 			break;
 		if (survivor.offset == read->next && piece->is_spilled) {
-			note_spilled(slice, read,
+			note_spilled(slice,
 				     (struct dp_spilled){.kind = WIRE_CHUNK_ATTRIBUTED,
 							 .count = 1,
 							 .offset = survivor.offset,
@@ -326,11 +308,11 @@ void dp_slice_fill_base(struct dp_slice *slice, struct dp_read *read,
 			return;
 		}
 		if (survivor.offset == read->next &&
-		    (goes_alone || size_bytes > slice->room || read->piece_offset != 0)) {
+		    (size_bytes > slice->room || read->piece_offset != 0)) {
 			add_large_survivor(slice, read, survivor.record);
 			return;
 		}
-		if (goes_alone ||
+		if (piece->is_spilled ||
 		    slice->bytes + size_bytes > (slice->bytes == 0 ? slice->room : slice->limit)) {
 			end = survivor.offset;
 			break;

@@ -15,7 +15,6 @@ struct dp_slice {
 	bool may_lend;
 	const uint8_t *lent; /* with records.is_lent: the records, which stay in their entry */
 	bool full;
-	bool is_too_wide;	   /* the client could not decode the next record */
 	bool lacks_verdict;	   /* on the next records, so the read must look ahead */
 	struct dp_spilled spilled; /* the next record, unless its count is 0 */
 	struct dp_lookaheads *lookaheads;

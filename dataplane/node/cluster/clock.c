@@ -15,7 +15,6 @@
  */
 #include "dataplane/node/cluster/clock.h"
 
-#include "dataplane/node/cluster/support.h"
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/lookup.h"
 
@@ -157,16 +156,12 @@ static bool is_plausible(uint64_t time_ns)
 /** Returns false if no transmit buffer is left. */
 static bool send_clock(struct dp_core *core, const struct dp_peer *peer)
 {
-	bool takes_leap =
-		qr_nodes_has(dp_formats_supporting(core, STORE_FORMAT_PACKED), peer->config.node) &&
-		(core->clock.leap_ns != 0 || qr_nodes_has(core->formats.heard, peer->config.node));
 	const struct wire_clock clock = {
 		.time_ns = dp_core_wall_clock(core),
 		.agreed_ns = core->clock.known ? core->clock.middle_ns + core->now_ns : 0,
 		.heard = peer->incarnation,
 		.leap_ns = core->clock.leap_ns,
-		.steady_ns =
-			takes_leap && core->clock.known ? core->now_ns - core->clock.stepped_ns : 0,
+		.steady_ns = core->clock.known ? core->now_ns - core->clock.stepped_ns : 0,
 	};
 	struct qr_writer writer;
 	struct dp_tx *tx;

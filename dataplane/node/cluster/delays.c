@@ -101,7 +101,7 @@ void dp_delays_hear(const struct dp_core *core, struct dp_peer *peer,
 
 	if (times->sent_ns == 0)
 		return;
-	known->takes_times = true;
+	known->is_known = true;
 	known->disk_ns = qr_earlier(times->disk_ns, DISK_MAX_NS);
 	known->slowness_ns = qr_earlier(times->slowness_ns, DP_DELAY_MAX_NS);
 	if (known->stamp_ns == 0) { /* Only the oldest stamp shows how long this core has paused. */
@@ -116,7 +116,7 @@ void dp_delays_hear(const struct dp_core *core, struct dp_peer *peer,
 
 static bool is_live(const struct dp_core *core, const struct dp_peer *peer)
 {
-	return peer->delays.takes_times &&
+	return peer->delays.is_known &&
 	       core->now_ns - peer->received_ns < qr_later(core->config.election_timeout_ns,
 							   MARGIN * peer->delays.trip.value_ns);
 }
@@ -151,7 +151,6 @@ void dp_delays_apply(const struct dp_core *core, struct dp_group *group)
 	struct dp_group_delays *own = &group->delays;
 	qr_ns trips_ns[DP_PEERS_MAX] = {0};
 	qr_ns disks_ns[DP_PEERS_MAX] = {0};
-	bool has_old_member = false;
 	qr_ns disk_ns;
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
@@ -159,15 +158,10 @@ void dp_delays_apply(const struct dp_core *core, struct dp_group *group)
 
 		trips_ns[p] = peer->delays.trip.value_ns;
 		disks_ns[p] = peer->delays.disk_ns;
-		has_old_member |=
-			peer->received_ns != 0 && !peer->delays.takes_times &&
-			qr_nodes_has(qr_configuration_members(configuration), peer->config.node);
 	}
 	own->round = core->delays.round;
 	own->trip_ns = quorum_delay(core, group, trips_ns);
-	/* An older release relies on the configured timeout: repair/forget.c. */
-	own->election_ns = qr_later(core->config.election_timeout_ns,
-				    has_old_member ? 0 : MARGIN * own->trip_ns);
+	own->election_ns = qr_later(core->config.election_timeout_ns, MARGIN * own->trip_ns);
 	disk_ns = quorum_delay(core, group, disks_ns);
 	if (group->status->role != QR_ROLE_LEADER) {
 		disk_ns = qr_later(disk_ns, core->delays.disk.value_ns);

@@ -16,8 +16,7 @@ struct dp_peak {
 };
 
 struct dp_peer_delays {
-	bool takes_times;    /* the peer has sent times since it started */
-	uint32_t offers;     /* WATCHes that this core has sent without knowing that */
+	bool is_known;	     /* the peer has sent times since it started */
 	qr_ns stamp_ns;	     /* the peer's oldest `sent_ns` that awaits its echo, */
 	qr_ns stamped_ns;    /* and when that came */
 	struct dp_peak trip; /* round trips, with the pauses of both ends */

@@ -12,11 +12,10 @@
 #include "dataplane/node/edge/send.h"
 
 #define PAUSE_MIN_NS (QR_SECOND / 20)
-#define PAUSE_MAX_NS (64 * QR_SECOND) /* peers of 0.4.0 never reply */
-#define OVERLAP_NS QR_SECOND	      /* datagrams with the open history's tag may be under way */
-#define LEVEL_ROOM 16		      /* for the message that may follow in a status */
+#define PAUSE_MAX_NS (64 * QR_SECOND)
+#define OVERLAP_NS QR_SECOND /* datagrams with the open history's tag may be under way */
+#define LEVEL_ROOM 16	     /* for the message that may follow in a status */
 #define FOREIGN_NS (25 * QR_SECOND)
-#define REPLY_NS (5 * QR_SECOND)
 
 static qr_nodes all_nodes(const struct dp_core *core)
 {
@@ -124,7 +123,6 @@ void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 	if (told.wants_reply)
 		history->owed |= qr_nodes_of(node);
 	history->foreign_ns[node] = core->now_ns;
-	history->untagged_ns[node] = 0;
 	set_member(&history->news.foreign, node, !fits && !is_blank(&told.history));
 	set_member(&history->news.successors, node,
 		   told.history.origin != own->origin &&
@@ -135,26 +133,11 @@ void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 	set_member(&history->waiting, node, fits && told.nodes == all_nodes(core));
 }
 
-/** Releases up to 0.4.0 have the tag 0, and never reply to an introduction. */
-static void note_untagged(struct dp_core *core, qr_node node)
+void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer)
 {
 	struct dp_history *history = &core->history;
 
-	if (history->untagged_ns[node] == 0)
-		history->untagged_ns[node] = core->now_ns;
-	if (core->now_ns - history->untagged_ns[node] < REPLY_NS)
-		return;
-	history->foreign_ns[node] = core->now_ns;
-	set_member(&history->news.foreign, node, true);
-}
-
-void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer, uint64_t tag)
-{
-	struct dp_history *history = &core->history;
-
-	if (tag == 0)
-		note_untagged(core, peer->config.node);
-	/* An older history only replies, because its peers may run a release without histories. */
+	/* A history without a tag only replies: every other history introduces itself to it. */
 	if ((qr_history_tag(&history->own) == 0 && !qr_history_is_open(&history->own)) ||
 	    core->now_ns < history->quiet_until_ns)
 		return;

@@ -38,9 +38,8 @@ struct dp_history {
 	qr_ns round_at_ns;
 	qr_ns pause_ns; /* between rounds while the history is open */
 	qr_ns quiet_until_ns;
-	qr_ns foreign_ns[QR_NODE_MAX + 1];  /* when each of `news.foreign` was last introduced */
-	qr_ns untagged_ns[QR_NODE_MAX + 1]; /* since when a peer sends no tag and no introduction */
-	struct dp_history_news news;	    /* another thread reads these fields */
+	qr_ns foreign_ns[QR_NODE_MAX + 1]; /* when each of `news.foreign` was last introduced */
+	struct dp_history_news news;	   /* another thread reads these fields */
 };
 
 /** Follow the published history, and send the introductions that are due. */
@@ -48,7 +47,7 @@ void dp_history_turn(struct dp_core *core);
 /** True if the core accepts a datagram with this tag from a client, or else from a peer. */
 bool dp_history_admits(const struct dp_core *core, uint64_t tag, enum wire_source source);
 /** A datagram from this peer had another tag. */
-void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer, uint64_t tag);
+void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer);
 /** Take the messages of an authentic datagram that has WIRE_INTRODUCTION_TAG. */
 void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 			const struct qr_reader *messages);

@@ -18,7 +18,6 @@
 #define RESENDS_MAX 20
 #define REFETCH_NS (2000 * QR_MS) /* after a text that the main thread could not apply */
 #define OFFER_PAUSE_MAX_NS (1000 * QR_MS)
-#define OLD_OFFER_PAUSE_MAX_NS (10000 * QR_MS) /* earlier releases count each offer as malformed */
 
 const struct dp_layout_fetched *dp_core_layout_fetched(const struct dp_core *core)
 {
@@ -75,7 +74,6 @@ static void serve(struct dp_core *core, const struct dp_peer *peer)
 {
 	const struct dp_layout *own = own_layout(core);
 	struct dp_layout_peer *state = state_of(core, peer);
-	qr_ns pause_max_ns = state->understands ? OFFER_PAUSE_MAX_NS : OLD_OFFER_PAUSE_MAX_NS;
 
 	if (state->awaits_answer) {
 		/* An offset beyond the end belongs to an earlier text. */
@@ -89,9 +87,8 @@ static void serve(struct dp_core *core, const struct dp_peer *peer)
 	if (state->version >= own->version || core->now_ns < state->offer_at_ns)
 		return;
 	send_to(core, peer, WIRE_LAYOUT_OFFER, 0, false);
-	state->offer_pause_ns = 2 * state->offer_pause_ns + RESEND_NS;
-	if (state->offer_pause_ns > pause_max_ns)
-		state->offer_pause_ns = pause_max_ns;
+	state->offer_pause_ns =
+		qr_earlier(2 * state->offer_pause_ns + RESEND_NS, OFFER_PAUSE_MAX_NS);
 	state->offer_at_ns = core->now_ns + state->offer_pause_ns;
 }
 
@@ -199,7 +196,6 @@ bool dp_layout_receive(struct dp_core *core, const struct dp_peer *peer,
 	if (error != QR_OK || own == NULL)
 		return error != QR_NOT_FOUND;
 	state = state_of(core, peer);
-	state->understands = true;
 	if (message.version > state->version)
 		state->version = message.version;
 	if (message.kind != WIRE_LAYOUT_ANSWER) {

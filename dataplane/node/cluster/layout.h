@@ -33,7 +33,6 @@ const struct dp_layout_fetched *dp_core_layout_fetched(const struct dp_core *cor
 struct dp_layout_peer {
 	uint32_t incarnation; /* of the peer; the other fields are reset when it changes */
 	uint64_t version;
-	bool understands; /* the peer has sent a LAYOUT */
 	bool awaits_answer;
 	bool awaits_text; /* from `offset` on */
 	uint32_t offset;

@@ -2,10 +2,13 @@
  * Each node adopts the highest level that any peer has, so the level reaches nodes that join, lose
  * their disks, or miss the confirmation. Only core 0 talks to peers.
  *
- * A node tells a peer at growing intervals, because older releases count the message as malformed.
- * The intervals start again when the peer restarts, or when either level changes or differs.
+ * A node tells a peer at growing intervals, which start again when the peer restarts, or when
+ * either level changes or differs.
  *
- * A crash forgets what the main thread has not stored yet (dataplane/lcore/support.c).
+ * A peer that is older than the previous release is *outdated*. It would break rules that it does
+ * not know, so the groups ignore it as if it were down.
+ *
+ * A crash forgets what the main thread has not stored yet (dataplane/lcore/level.c).
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/edge/send.h"
@@ -15,22 +18,44 @@ uint8_t dp_core_learned_level(const struct dp_core *core)
 	return __atomic_load_n(&core->levels.learned, __ATOMIC_RELAXED);
 }
 
-bool dp_level_includes(const struct dp_core *core, enum store_format format)
+/*
+ * This is the only gate for log formats. A format that every kind of entry can carry comes into use
+ * with the level whose row names it. Format 5 is only for the data entries that need it (chunks.c).
+ */
+enum store_format dp_level_format(const struct dp_core *core)
 {
-	const struct dp_published *published = core->published;
+	uint8_t level = core->published != NULL ? core->published->level.confirmed : 0;
 
-	return published == NULL || published->level.newest == 0 ||
-	       format <= wire_level_row(published->level.confirmed)->log_format ||
-	       format <= wire_level_row(core->levels.learned)->log_format;
+	return store_format_for_kind(wire_level_row(qr_later(level, WIRE_LEVEL_OLDEST))->log_format,
+				     QR_ENTRY_NOOP);
 }
 
-bool dp_level_is_below(const struct dp_core *core, uint8_t level)
+static bool is_heartbeat(const struct qr_message *message)
 {
-	uint64_t known = core->published == NULL
-				 ? WIRE_LEVEL_UNKNOWN
-				 : qr_later(core->published->level.confirmed, core->levels.learned);
+	return message->kind == QR_MESSAGE_HEARTBEAT || message->kind == QR_MESSAGE_HEARTBEAT_REPLY;
+}
 
-	return known != WIRE_LEVEL_UNKNOWN && known < level;
+void dp_level_announce(struct qr_message *message)
+{
+	if (!is_heartbeat(message))
+		return;
+	message->log_term = STORE_FORMAT_PAGED;
+	message->last = message->next_term = ~qr_nodes_of(0); /* the nodes that support it */
+}
+
+void dp_level_hear(struct dp_peer *peer, struct qr_message *message)
+{
+	if (!is_heartbeat(message))
+		return;
+	peer->is_outdated = message->log_term < STORE_FORMAT_PAGED;
+	message->log_term = message->last = message->next_term = 0;
+}
+
+void dp_level_forget(struct dp_core *core, struct dp_peer *peer)
+{
+	core->levels.turns[peer->config.node] = 0;
+	core->levels.empty &= ~qr_nodes_of(peer->config.node);
+	peer->is_outdated = false;
 }
 
 static void learn(struct dp_core *core, uint8_t level)

@@ -8,6 +8,7 @@
 
 struct dp_core;
 struct dp_peer;
+struct qr_message;
 
 struct dp_levels {
 	uint8_t learned;   /* the highest level that a peer or an operator has confirmed */
@@ -18,10 +19,15 @@ struct dp_levels {
 
 /** The level that the main thread should store. Safe on any thread. */
 uint8_t dp_core_learned_level(const struct dp_core *core);
-/** True if the confirmed level lets logs switch to this format by themselves. */
-bool dp_level_includes(const struct dp_core *core, enum store_format format);
-/** True if the cluster is known to have confirmed only an earlier level, so older nodes may run. */
-bool dp_level_is_below(const struct dp_core *core, uint8_t level);
+/** The log format of the entries that a leader opens now. */
+enum store_format dp_level_format(const struct dp_core *core);
+
+/** Add to a heartbeat, or to its reply, what release 0.5.0 expects to hear about log formats. */
+void dp_level_announce(struct qr_message *message);
+/** Note from a heartbeat, or from its reply, whether the peer is outdated. */
+void dp_level_hear(struct dp_peer *peer, struct qr_message *message);
+/** The node has restarted or left, so it may have another release or an empty directory. */
+void dp_level_forget(struct dp_core *core, struct dp_peer *peer);
 
 /** The peer has its turn: send it this node's level, if that is due. */
 void dp_level_tell(struct dp_core *core, const struct dp_peer *peer);

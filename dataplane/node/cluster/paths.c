@@ -75,8 +75,6 @@ static void send_probe(struct dp_core *core, const struct dp_peer *peer,
 	if (peer == NULL || dp_core_link_is_down(core, peer->config.node))
 		return;
 	tx = dp_send_begin_peer(core, peer, &writer);
-	/* Only upgraded nodes are probed, but two followers have not told each other so. */
-	writer.end = writer.start + qr_earlier(tx->capacity_bytes, peer->config.datagram_max);
 	wire_put_probe(&writer, probe);
 	if (!writer.failed) /* The client may ask for more than the link carries. */
 		dp_send_finish(core, tx, &writer);

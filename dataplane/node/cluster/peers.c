@@ -29,7 +29,7 @@ static void remove_peer(struct dp_core *core, uint32_t position)
 
 	dp_fetch_forget_peer(core, position);
 	dp_digest_forget_peer(core, position);
-	dp_formats_forget(core, peer->config.node);
+	dp_level_forget(core, peer);
 	for (uint32_t g = 0; g < core->group_count; g++)
 		dp_replicate_forget(core, &core->groups[g], position);
 	core->clock.readings[position] = (struct dp_clock_reading){0};

@@ -56,7 +56,7 @@ static bool note_heard(struct dp_core *core, struct dp_peer *peer, const struct 
 	if (peer->incarnation != header->incarnation) {
 		dp_rest_restarted(core, peer);
 		if (peer->incarnation != 0) {
-			dp_formats_forget(core, peer->config.node);
+			dp_level_forget(core, peer);
 			dp_path_start_again(&peer->path);
 		}
 	}
@@ -94,7 +94,7 @@ static void take_foreign(struct dp_core *core, const struct dp_peer *peer, uint6
 
 	if (tag != WIRE_INTRODUCTION_TAG) {
 		dp_core_drop(core, WIRE_DROP_FOREIGN);
-		dp_history_doubt(core, peer, tag);
+		dp_history_doubt(core, peer);
 	} else if (seal_is_envelope(datagram)
 			   ? seal_header_read(datagram, &header) == QR_OK &&
 				     header.kind == SEAL_LINK &&

@@ -14,7 +14,7 @@ void dp_quota_charge(struct dp_core *core, const struct dp_address *client, enum
 /** How many of `wanted_bytes` the client may have in flight. */
 uint32_t dp_quota_portion(struct dp_core *core, const struct dp_address *client,
 			  enum qr_traffic traffic, uint32_t wanted_bytes);
-/** Narrow a new session's window, so that an older library's backlog stays within its timeout. */
+/** Narrow a new session's window, so that its backlog takes only seconds at the client's rate. */
 void dp_quota_limit_session(struct dp_core *core, const struct dp_address *client,
 			    struct wire_session_reply *reply);
 

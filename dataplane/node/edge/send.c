@@ -14,20 +14,10 @@ struct dp_tx *dp_send_begin(struct dp_core *core, struct qr_writer *writer)
 	return tx;
 }
 
-static uint32_t datagram_max_of(const struct dp_core *core, const struct dp_peer *peer)
-{
-	const struct dp_peer_config *config = &peer->config;
-	qr_nodes upgraded = core->formats.heard & core->formats.support.nodes[STORE_FORMAT_PACKED];
-
-	if (config->released_max == 0 || qr_nodes_has(upgraded, config->node))
-		return config->datagram_max;
-	return (uint32_t)qr_earlier(config->datagram_max, config->released_max);
-}
-
 struct dp_tx *dp_send_begin_peer(struct dp_core *core, const struct dp_peer *peer,
 				 struct qr_writer *writer)
 {
-	uint32_t max_bytes = datagram_max_of(core, peer);
+	uint32_t max_bytes = peer->config.datagram_max;
 	struct dp_tx *tx = dp_send_begin(core, writer);
 
 	if (tx == NULL)

@@ -12,7 +12,7 @@ static inline bool dp_group_is_control(const struct dp_group *group)
 {
 	return group->config.group == WIRE_CONTROL_GROUP;
 }
-/** The control log and the daemons' other logs, which never change their format. */
+/** The control log and the daemons' other logs. */
 static inline bool dp_group_is_internal(const struct dp_group *group)
 {
 	return dp_group_is_control(group) || group->config.name[0] == '_';

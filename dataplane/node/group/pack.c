@@ -42,30 +42,21 @@ bool dp_pack_holds_back(const struct dp_core *core, const struct dp_group *group
 	       is_filling(core, group) && is_dispensable(core, group);
 }
 
-bool dp_pack_wants_switch(const struct dp_core *core, struct dp_group *group)
-{
-	return core->config.pack_delay_ns != 0 && !dp_group_is_internal(group) &&
-	       group->partition->switched[STORE_FORMAT_PACKED] == 0 &&
-	       dp_level_includes(core, STORE_FORMAT_PACKED) && store_pack_is_due(group->log);
-}
-
 void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 {
 	const struct store_slot *slot = store_log_slot(group->log);
 	struct dp_pack *pack = &core->pack;
-	qr_nodes unsure =
-		group->config.replicas & ~core->formats.support.nodes[STORE_FORMAT_PACKED];
 
 	store_pack_enable(group->log,
 			  core->config.pack_delay_ns != 0 && !pack->packer.cannot_punch);
-	/* The switch may lie beyond what the disk holds unpacked. Leaders have the same rule. */
-	if (group->phase == DP_PHASE_RUNNING && unsure == 0 &&
-	    (is_filling(core, group) || store_log_condition(group->log) == QR_NO_SPACE) &&
-	    dp_pack_wants_switch(core, group))
-		store_pack_allow(group->log);
 	if (core->config.pack_delay_ns == 0 || group->packing.goal != 0 ||
 	    group->phase != DP_PHASE_RUNNING || pack->packer.cannot_punch ||
-	    slot->format < STORE_FORMAT_PACKED || !store_pack_is_due(group->log))
+	    !store_pack_is_due(group->log))
+		return;
+	/* The first entry of format 4 may lie beyond what the disk holds unpacked. */
+	if (is_filling(core, group) || store_log_condition(group->log) == QR_NO_SPACE)
+		store_pack_allow(group->log);
+	if (slot->format < STORE_FORMAT_PACKED)
 		return;
 	group->packing = (struct dp_pack_job){.goal = slot->settled.block,
 					      .tail = store_log_tail(group->log),

@@ -21,8 +21,6 @@ struct dp_pack {
 	struct dp_group *last;
 };
 
-/** True if only the log's format keeps it from being packed. */
-bool dp_pack_wants_switch(const struct dp_core *core, struct dp_group *group);
 /** True if a replica that is being filled must take no entries until the packer has caught up. */
 bool dp_pack_holds_back(const struct dp_core *core, const struct dp_group *group);
 /** Queue the group if it has a span to pack. */

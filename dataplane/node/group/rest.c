@@ -26,13 +26,12 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/replication/replication.h"
 
-#define IDLE_HEARTBEATS 10			 /* idle heartbeats before a group may rest */
-#define HOUSEKEEPING_NS ((qr_ns)4 * 1000000000)	 /* the period of housekeeping at rest */
-#define HOUSEKEEPING_PHASES 16			 /* groups are spread over the period */
-#define GROUPS_PER_PERIOD 512			 /* each such batch lengthens the period */
-#define DIFFERENCES_MAX 3			 /* checksum mismatches in a row to tolerate */
-#define INTRODUCTION_NS ((qr_ns)10 * 1000000000) /* between WATCHes to a peer that sends none */
-#define SEARCH_NS ((qr_ns)1000000000)		 /* and to a peer that was never heard */
+#define IDLE_HEARTBEATS 10			/* idle heartbeats before a group may rest */
+#define HOUSEKEEPING_NS ((qr_ns)4 * 1000000000) /* the period of housekeeping at rest */
+#define HOUSEKEEPING_PHASES 16			/* groups are spread over the period */
+#define GROUPS_PER_PERIOD 512			/* each such batch lengthens the period */
+#define DIFFERENCES_MAX 3			/* checksum mismatches in a row to tolerate */
+#define SEARCH_NS ((qr_ns)1000000000)		/* between WATCHes to a peer that sends none */
 #define CHANGING_PART 64u     /* changing mismatches that count as one on a crowded core */
 #define SWEEP_WAKE_NS 500000u /* the sweep wakes one group in this time, */
 #define SWEEP_WAKE_COST 16u   /* or passes so many */
@@ -350,39 +349,25 @@ void dp_rest_hear(struct dp_core *core, struct dp_group *group, const struct qr_
 
 /* ---- the nodes ---- */
 
-static void send_watch(struct dp_core *core, struct dp_peer *peer, struct wire_watch watch,
-		       bool has_times)
-{
-	struct qr_writer writer;
-	struct dp_tx *tx = dp_send_begin_peer(core, peer, &writer);
-
-	if (tx == NULL)
-		return;
-	if (has_times)
-		watch.times = dp_delays_tell(core, peer);
-	wire_put_watch(&writer, &watch);
-	dp_send_finish(core, tx, &writer);
-	peer->told_ns = core->now_ns;
-}
-
 void dp_rest_tell(struct dp_core *core, struct dp_peer *peer)
 {
 	struct wire_watch watch = dp_contact_report(core);
 	bool is_missed = !qr_nodes_has(watch.followed, peer->config.node) &&
 			 core->now_ns - core->started_ns >= core->config.election_timeout_ns;
-	struct dp_peer_delays *known = &peer->delays;
+	struct qr_writer writer;
+	struct dp_tx *tx;
 
 	if (dp_core_link_is_down(core, peer->config.node))
 		return;
+	tx = dp_send_begin_peer(core, peer, &writer);
+	if (tx == NULL)
+		return;
 	if (!is_missed)
 		watch = core->rest_sums[peer->config.node];
-	send_watch(core, peer, watch, known->takes_times);
-	if (known->takes_times)
-		return;
-	/* Older releases count the offer of times as malformed, so its intervals double. */
-	if ((known->offers & (known->offers + 1)) == 0)
-		send_watch(core, peer, watch, true);
-	known->offers++;
+	watch.times = dp_delays_tell(core, peer);
+	wire_put_watch(&writer, &watch);
+	dp_send_finish(core, tx, &writer);
+	peer->told_ns = core->now_ns;
 }
 
 void dp_rest_turn(struct dp_core *core)
@@ -406,8 +391,7 @@ void dp_rest_turn(struct dp_core *core)
 		if (peer->is_silent && !was_silent)
 			wake_all(core, peer);
 		if (peer->watches || peer->told_ns == 0 ||
-		    core->now_ns - peer->told_ns >=
-			    (peer->received_ns != 0 ? INTRODUCTION_NS : SEARCH_NS))
+		    core->now_ns - peer->told_ns >= SEARCH_NS)
 			dp_rest_tell(core, peer);
 	}
 }

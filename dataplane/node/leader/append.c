@@ -154,8 +154,10 @@ static enum qr_error open_with(struct dp_core *core, struct dp_group *group,
 	/* The entry may have to skip the rest of a stride, which is then shorter than the entry. */
 	if (dp_window_claim(core, group, store_log_tail(group->log) + 2 * blocks - 1))
 		error = open(group->log, term, kind, room_bytes);
-	if (error == QR_OK)
+	if (error == QR_OK) {
+		store_entry_raise_format(group->log, dp_level_format(core));
 		group->leader.held_until_ns = 0;
+	}
 	if (error == QR_OK && dp_append_awaits_disk(group))
 		dp_cadence_arrived(&core->cadence, core->now_ns);
 	group->leader.opened_ns = core->now_ns;
@@ -197,12 +199,10 @@ void dp_append_noop(struct dp_core *core, struct dp_group *group)
 	dp_append_propose(core, group);
 }
 
-void dp_append_switch(struct dp_core *core, struct dp_group *group, enum store_format format)
+void dp_append_empty(struct dp_core *core, struct dp_group *group)
 {
-	if (open_entry(core, group, QR_ENTRY_NOOP, 0) != QR_OK)
-		return;
-	store_entry_raise_format(group->log, format);
-	dp_append_propose(core, group);
+	if (open_entry(core, group, QR_ENTRY_NOOP, 0) == QR_OK)
+		dp_append_propose(core, group);
 }
 
 enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
@@ -217,11 +217,8 @@ enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 		return error;
 	payload = store_entry_take(group->log, size_bytes);
 	store_trim_encode(payload, start);
-	if (kept < start->offset) {
+	if (kept < start->offset)
 		store_offload_encode(payload, &offload);
-		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
-	}
-	store_entry_raise_format(group->log, dp_format_of_trim(core, group));
 	group->leader.trimmed_ns = core->now_ns;
 	dp_append_propose(core, group);
 	return QR_OK;
@@ -235,7 +232,6 @@ enum qr_error dp_append_cutoff(struct dp_core *core, struct dp_group *group, qr_
 		return error;
 	store_cutoff_encode(store_entry_take(group->log, STORE_CUTOFF_BYTES), offset);
 	group->leader.cut_ns = core->now_ns;
-	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
 	dp_append_propose(core, group);
 	return QR_OK;
 }
@@ -244,11 +240,9 @@ enum qr_error dp_append_close_log(struct dp_core *core, struct dp_group *group)
 {
 	enum qr_error error = open_entry(core, group, QR_ENTRY_CLOSE, 0);
 
-	if (error != QR_OK)
-		return error;
-	store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
-	dp_append_propose(core, group);
-	return QR_OK;
+	if (error == QR_OK)
+		dp_append_propose(core, group);
+	return error;
 }
 
 enum qr_error dp_append_configuration(struct dp_core *core, struct dp_group *group,
@@ -264,8 +258,6 @@ enum qr_error dp_append_configuration(struct dp_core *core, struct dp_group *gro
 	if (error != QR_OK)
 		return error;
 	store_configuration_encode(store_entry_take(group->log, size_bytes), configuration);
-	if (!qr_rules_are_default(&configuration->rules))
-		store_entry_raise_format(group->log, STORE_FORMAT_CLOSABLE);
 	dp_append_propose(core, group);
 	if (dp_group_is_leader(group))
 		dp_replicate_members(core, group);
@@ -356,8 +348,6 @@ enum qr_error dp_append_spill(struct dp_core *core, struct dp_group *group, uint
 	} else if (store_log_can_write(group->log)) {
 		error = open_spilled(core, group, QR_ENTRY_SPILL, size_bytes);
 	}
-	if (error == QR_OK)
-		store_entry_raise_format(group->log, STORE_FORMAT_PACKED);
 	if (error == QR_OK && size_bytes != 0) {
 		write_spill_entry(core, group, part, size_bytes);
 		error = QR_BUSY;

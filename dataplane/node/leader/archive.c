@@ -122,8 +122,7 @@ bool dp_archive_find_offload(struct dp_core *core, struct dp_group *group, bool 
 					.start_limit = dp_cleaning_first_unread(group) + 1};
 
 	if (!qr_settings_offload(settings) || dp_core_timeline(core) == 0 ||
-	    !dp_group_reclaims(core, group) ||
-	    group->partition->switched[STORE_FORMAT_PACKED] == 0 || dp_archive_obstacle(group) != 0)
+	    !dp_group_reclaims(core, group) || dp_archive_obstacle(group) != 0)
 		return false;
 	if (dp_group_base(group).id != 0) { /* All records of the base are deleted. */
 		(void)dp_cursors_delete(core, group, WIRE_BASE_CURSOR);

@@ -84,15 +84,13 @@ struct wire_ages dp_cleaning_ages(const struct dp_core *core, const struct dp_gr
 				  const struct qr_cursor *cursor)
 {
 	uint64_t now_ns = dp_clock_stamp(core);
-	bool is_packed = group->partition->switched[STORE_FORMAT_PACKED] != 0;
 
 	return (struct wire_ages){
 		.clock = dp_clock_guarded(core, group),
 		.idle_ns = now_ns > cursor->time_ns ? now_ns - cursor->time_ns
 						    : cursor->time_ns - now_ns,
 		.unread = dp_cleaning_first_unread(group),
-		.padding_bytes =
-			is_packed ? store_log_padding(group->log, wire_base_of(cursor).tail) : 0,
+		.padding_bytes = store_log_padding(group->log, wire_base_of(cursor).tail),
 		.first_ns = store_log_locate(group->log, store_log_origin(group->log).index + 1)
 				    .time_ns,
 		.expired_end = dp_cleaning_expired_end(core, group),

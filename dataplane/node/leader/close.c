@@ -18,8 +18,6 @@
 
 #define DRAINING_NS 5000000000u /* after the last request, in case the deletion is given up */
 
-_Static_assert(WIRE_CLOSE_FORMAT == STORE_FORMAT_CLOSABLE, "daemons check for this format");
-
 /** The control log, the daemons' logs ('_') and configured logs are never deleted. */
 static bool is_permanent(const struct dp_core *core, const struct dp_group *group)
 {
@@ -52,9 +50,6 @@ enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group)
 	if (group->partition->close_index != 0 || core->stopping || group->leader.wants_noop ||
 	    !qr_replica_can_propose(group->replica) || !drain(core, group))
 		return QR_BUSY;
-	error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
-	if (error != QR_OK)
-		return error;
 	error = dp_append_close_log(core, group);
 	if (error != QR_BUSY)
 		return error == QR_OK ? QR_BUSY : error;

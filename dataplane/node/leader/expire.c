@@ -43,19 +43,12 @@ static qr_ns book_search(struct dp_core *core, const struct dp_group *group)
 
 /* ---- by size ---- */
 
-/** Padding takes disk space, and therefore counts, as long as the log cannot be packed. */
-static bool counts_padding(const struct dp_core *core, const struct dp_group *group)
-{
-	return !dp_group_reclaims(core, group) ||
-	       dp_format_is_withheld(core, group, STORE_FORMAT_PACKED);
-}
-
 uint64_t dp_expire_kept_blocks(const struct dp_core *core, const struct dp_group *group,
 			       uint64_t limit_bytes)
 {
 	qr_block tail = store_log_tail(group->log);
 
-	if (limit_bytes == 0 || counts_padding(core, group))
+	if (limit_bytes == 0 || !dp_group_reclaims(core, group)) /* padding counts too */
 		return limit_bytes / QR_BLOCK_BYTES + (limit_bytes % QR_BLOCK_BYTES != 0);
 	return tail - qr_earlier(tail, store_log_locate_last(group->log, limit_bytes).block);
 }
@@ -205,6 +198,5 @@ bool dp_expire_tick(struct dp_core *core, struct dp_group *group, bool is_full)
 		return false;
 	return dp_group_await(core, group,
 			      group->leader.cut_ns + core->config.reclaim_ns / STEP_MIN_PART) &&
-	       dp_format_is_usable(core, group, STORE_FORMAT_CLOSABLE) &&
 	       dp_append_cutoff(core, group, end) == QR_OK;
 }

@@ -47,8 +47,8 @@ QR_MUST_USE enum qr_error dp_append_configuration(struct dp_core *core, struct d
 						  const struct qr_configuration *configuration);
 QR_MUST_USE enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 					 const struct store_start *start, qr_offset kept);
-/** Switch the log to `format` with an empty entry, if there is room for one. */
-void dp_append_switch(struct dp_core *core, struct dp_group *group, enum store_format format);
+/** Append an empty entry, if there is room for one. */
+void dp_append_empty(struct dp_core *core, struct dp_group *group);
 QR_MUST_USE enum qr_error dp_append_cutoff(struct dp_core *core, struct dp_group *group,
 					   qr_offset offset);
 QR_MUST_USE enum qr_error dp_append_close_log(struct dp_core *core, struct dp_group *group);
@@ -107,7 +107,7 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group);
  * Delete the records before an offset, for an operator. QR_OK: that is committed.
  * Errors: QR_BUSY  not yet: ask again; QR_DENIED  the log is the cluster's own; QR_OUT_OF_RANGE
  *         the offset is beyond the end; QR_LOCKED  an earlier record is undecided: ask again;
- *         those of dp_group_leader_refusal, dp_format_refusal and store_entry_open.
+ *         those of dp_group_leader_refusal and store_entry_open.
  */
 QR_MUST_USE enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group,
 					    qr_offset before);
@@ -117,7 +117,7 @@ QR_MUST_USE enum qr_error dp_retain_request(struct dp_core *core, struct dp_grou
 /**
  * Close the log. QR_OK: the close entry is committed.
  * Errors: QR_BUSY  not yet: ask again; QR_DENIED  this log is never deleted; those of
- *         dp_group_leader_refusal, dp_format_refusal and store_entry_open.
+ *         dp_group_leader_refusal and store_entry_open.
  */
 QR_MUST_USE enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group);
 /**
@@ -139,34 +139,6 @@ struct dp_transaction *dp_undecided_find_blocked(const struct dp_core *core,
 /** Write the reply to UNDECIDED. */
 void dp_undecided_put(struct dp_core *core, struct qr_writer *writer,
 		      const struct wire_undecided *request);
-
-/* ---- formats.c ---- */
-
-/* A member has an election timeout and this long for its first answer. */
-#define DP_FORMAT_PATIENCE_NS ((qr_ns)2000000000)
-
-/**
- * Whether the leader may append an entry of this format.
- * Errors: QR_BUSY         a member has not answered yet;
- *         QR_UNSUPPORTED  a member runs an older release; or its release is not known, and it has
- *                         not answered in time. group->leader.gate.obstacle names the member.
- */
-QR_MUST_USE enum qr_error dp_format_refusal(struct dp_core *core, struct dp_group *group,
-					    enum store_format format);
-/** True if the leader may append an entry of this format now. For a switch that is optional. */
-bool dp_format_is_ready(struct dp_core *core, struct dp_group *group, enum store_format format);
-/** True if the log has this format, or may switch to it although nobody has asked for it. */
-bool dp_format_is_confirmed(const struct dp_core *core, const struct dp_group *group,
-			    enum store_format format);
-/** Both confirmed and ready: the check for every switch that nobody has asked for. */
-bool dp_format_is_usable(struct dp_core *core, struct dp_group *group, enum store_format format);
-/** True if an older member or an unconfirmed upgrade keeps the log below this format. */
-bool dp_format_is_withheld(const struct dp_core *core, const struct dp_group *group,
-			   enum store_format format);
-/** The format of the leader's next trim entry, which may switch the log. It never waits. */
-enum store_format dp_format_of_trim(struct dp_core *core, struct dp_group *group);
-/** Whether one of the nodes has announced that it is too old to store the group's log. */
-bool dp_format_excludes(const struct dp_core *core, const struct dp_group *group, qr_nodes nodes);
 
 /* ---- room.c ---- */
 

@@ -11,14 +11,6 @@ static bool is_current(const struct dp_group *group, const struct dp_change *cha
 	return current->voters == change->voters && current->learners == change->learners;
 }
 
-/** The new voters and the new learners. */
-static qr_nodes added_by(const struct dp_group *group, const struct dp_change *change)
-{
-	const struct qr_configuration *current = &group->status->configuration;
-
-	return (change->voters & ~current->voters) | (change->learners & ~current->learners);
-}
-
 enum qr_error dp_core_change_members(struct dp_core *core, qr_group number,
 				     const struct dp_change *change)
 {
@@ -31,17 +23,14 @@ enum qr_error dp_core_change_members(struct dp_core *core, qr_group number,
 	error = dp_group_leader_refusal(group);
 	if (error != QR_OK)
 		return error;
-	/* The change was requested before. A learner may have turned out to be too old. */
 	if (is_current(group, change))
-		return dp_format_excludes(core, group, change->learners) ? QR_UNSUPPORTED : QR_OK;
+		return QR_OK;
 	if (change->known != group->status->configuration_index)
 		return QR_STALE;
 	if (core->stopping || group->leader.wants_noop || !qr_replica_can_change(group->replica))
 		return QR_BUSY;
 	if (((change->voters | change->learners) & ~group->config.replicas) != 0)
 		return QR_NOT_FOUND;
-	if (dp_format_excludes(core, group, added_by(group, change)))
-		return QR_UNSUPPORTED;
 	if (qr_configuration_is_joint(&group->status->configuration))
 		return QR_BUSY;
 	if (!qr_configuration_towards(&group->status->configuration, change->voters,
@@ -86,8 +75,7 @@ void dp_membership_follow_settings(struct dp_core *core, struct dp_group *group)
 					   (unsigned)settings->commit_quorum);
 	if (!qr_configuration_is_valid(&next) || core->stopping ||
 	    dp_partition_is_closed(group->partition) || !qr_replica_can_change(group->replica) ||
-	    !qr_configuration_can_commit(&next, answering(core, group)) ||
-	    dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE) != QR_OK)
+	    !qr_configuration_can_commit(&next, answering(core, group)))
 		return;
 	dp_rest_wake(core, group);
 	(void)!dp_append_configuration(core, group, &next); /* or at the next tick */
@@ -110,18 +98,6 @@ static enum qr_error transfer(struct dp_core *core, struct dp_group *group, qr_n
 	return group->status->transfer_to != 0 ? QR_OK : QR_NOT_FOUND;
 }
 
-/** Whether the leader could write an entry of this format now. */
-static enum qr_error check_format(struct dp_core *core, struct dp_group *group, uint64_t format)
-{
-	enum qr_error error = dp_group_leader_refusal(group);
-
-	if (error != QR_OK)
-		return error;
-	return format > STORE_FORMAT_NEWEST
-		       ? QR_VERSION
-		       : dp_format_refusal(core, group, (enum store_format)format);
-}
-
 static enum qr_error execute_request(struct dp_core *core, struct dp_group *group,
 				     const struct wire_members *request)
 {
@@ -130,7 +106,7 @@ static enum qr_error execute_request(struct dp_core *core, struct dp_group *grou
 	switch (request->op) {
 	case WIRE_MEMBERS_TELL:
 		if (request->known != 0)
-			return check_format(core, group, request->known);
+			return dp_group_leader_refusal(group);
 		return dp_partition_is_closed(group->partition) ? QR_OK : dp_group_refusal(group);
 	case WIRE_MEMBERS_CHANGE:
 		return dp_core_change_members(core, group->config.group, &change);
@@ -160,15 +136,7 @@ void dp_membership_request(struct dp_core *core, struct dp_group *group,
 	if (reply == NULL)
 		return;
 	reply->members = (struct wire_members_reply){.request = request->request, .status = status};
-	/* Clients of older releases reject these fields, but never send these requests. */
-	if (request->op == WIRE_MEMBERS_CLOSE || request->op == WIRE_MEMBERS_TRIM ||
-	    (request->op == WIRE_MEMBERS_TELL && request->known != 0)) {
-		reply->members.format = STORE_FORMAT_NEWEST;
-		if (status == QR_UNSUPPORTED) {
-			reply->members.obstacle = group->leader.gate.obstacle.node;
-			reply->members.is_unreachable = group->leader.gate.obstacle.is_unreachable;
-		}
-	}
+	reply->members.format = STORE_FORMAT_NEWEST;
 	if (group->phase != DP_PHASE_RUNNING)
 		return;
 	reply->members.leader = group->status->leader;

@@ -4,8 +4,8 @@
  *
  * Records may be deleted if they lie more than retention_bytes back, or are older than the
  * retention age by the nodes' agreed time (cluster/clock.h). The cutoff hides them first
- * (expire.c). A log can begin only after a snapshot, and before format 4 only where a segment
- * begins too, so the disk keeps a little more than was asked for.
+ * (expire.c). A log can begin only after a snapshot, so the disk keeps a little more than was
+ * asked for.
  *
  * A compacted log gives up the segments that its base replaces, but not the base's own pieces. Its
  * cleaner applies the retention settings. On full disks a base may not fit, so the leader then
@@ -173,7 +173,7 @@ static qr_offset find_inner_limit(const struct dp_core *core, struct dp_group *g
 	qr_offset end = group->partition->committed_end;
 	qr_ns period_ns = core->config.reclaim_ns;
 
-	if (!dp_group_reclaims(core, group) || group->partition->switched[STORE_FORMAT_PACKED] == 0)
+	if (!dp_group_reclaims(core, group))
 		return 0;
 	if (!dp_room_is_full(core, group) &&
 	    !dp_group_await(core, group,
@@ -185,28 +185,6 @@ static qr_offset find_inner_limit(const struct dp_core *core, struct dp_group *g
 						      period_ns)
 		       ? UINT64_MAX
 		       : end;
-}
-
-/**
- * A log needs format 4 for offloading and for a small retention, which an operator has asked for.
- * It also gains from it once it has deleted records, or has sizes and times in its index that
- * should survive a restart.
- */
-static bool wants_format_4(const struct dp_core *core, struct dp_group *group)
-{
-	uint64_t limit_bytes = group->config.settings.retention_bytes;
-
-	if (!dp_group_reclaims(core, group) ||
-	    group->partition->switched[STORE_FORMAT_PACKED] != 0 ||
-	    group->config.settings.durability == WIRE_DURABLE_MEMORY)
-		return false;
-	if (qr_settings_offload(&group->config.settings) ||
-	    (limit_bytes != 0 && limit_bytes / QR_BLOCK_BYTES < core->config.snapshot_blocks &&
-	     store_log_tail(group->log) >= STORE_WORTHWHILE_BLOCKS))
-		return true;
-	return dp_format_is_confirmed(core, group, STORE_FORMAT_PACKED) &&
-	       (dp_group_start(group) != 0 || dp_group_base(group).id != 0 ||
-		(core->config.pack_delay_ns != 0 && store_snapshot_boundary(group->log) != 0));
 }
 
 /** Deleting goes before offloading. */
@@ -242,10 +220,7 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 	}
 	/* No snapshot can follow an abandoned spill until another entry does. */
 	if (group->leader.held_until_ns != 0)
-		dp_append_switch(core, group, STORE_FORMAT_PACKED);
-	if ((wants_format_4(core, group) || dp_pack_wants_switch(core, group)) &&
-	    dp_format_is_ready(core, group, STORE_FORMAT_PACKED))
-		dp_append_switch(core, group, STORE_FORMAT_PACKED);
+		dp_append_empty(core, group);
 	if (dp_expire_tick(core, group, dp_room_is_full(core, group)))
 		group->leader.trim_index = group->status->last;
 	move_start(core, group);
@@ -277,8 +252,6 @@ enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr
 		return QR_CONFIG;
 	if (before > partition->transactions.visible_end)
 		return QR_LOCKED;
-	error = dp_format_refusal(core, group, STORE_FORMAT_CLOSABLE);
-	if (error == QR_OK)
-		error = dp_append_cutoff(core, group, before);
+	error = dp_append_cutoff(core, group, before);
 	return error == QR_OK ? QR_BUSY : error;
 }

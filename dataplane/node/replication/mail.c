@@ -116,8 +116,7 @@ void dp_mail_forget(struct dp_core *core, struct dp_group *group)
 	}
 }
 
-static void pack_rows(struct dp_core *core, struct dp_peer *peer, uint32_t *next,
-		      struct qr_writer *writer)
+static void pack_rows(const struct dp_peer *peer, uint32_t *next, struct qr_writer *writer)
 {
 	struct wire_rows rows;
 
@@ -125,7 +124,7 @@ static void pack_rows(struct dp_core *core, struct dp_peer *peer, uint32_t *next
 	for (; *next < peer->mail_count; (*next)++) {
 		struct dp_mail mail = peer->mail[*next];
 
-		dp_formats_announce(core, &mail.message);
+		dp_level_announce(&mail.message);
 		if (!wire_put_raft_row(&rows, mail.group, &mail.message))
 			break;
 	}
@@ -136,12 +135,12 @@ static void pack_rows(struct dp_core *core, struct dp_peer *peer, uint32_t *next
 static void pack(struct dp_core *core, struct dp_peer *peer, uint32_t *next, uint32_t *next_group,
 		 struct qr_writer *writer)
 {
-	if (peer->delays.takes_times && peer->mail_count - *next >= ROWS_MIN)
-		pack_rows(core, peer, next, writer);
+	if (peer->mail_count - *next >= ROWS_MIN)
+		pack_rows(peer, next, writer);
 	while (*next < peer->mail_count && qr_writer_left(writer) >= MESSAGE_ROOM) {
 		struct dp_mail *mail = &peer->mail[(*next)++];
 
-		dp_formats_announce(core, &mail->message);
+		dp_level_announce(&mail->message);
 		wire_put_raft(writer, mail->group, &mail->message);
 	}
 	while (*next_group < core->group_count && qr_writer_left(writer) >= ACK_ROOM) {

@@ -3,7 +3,6 @@
 
 #include "consensus/base/reserve.h"
 #include "consensus/wire/rows.h"
-#include "dataplane/node/cluster/support.h"
 #include "dataplane/node/edge/send.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
@@ -274,16 +273,13 @@ static void fill_table_use(const struct dp_core *core, const struct dp_group *gr
 	const struct qr_guarded_clock clock = dp_clock_guarded(core, group);
 	uint32_t active =
 		dp_sessions_count_heard(state->sessions, core->now_ns, WIRE_SESSION_QUIET_MS);
-	bool is_small = dp_format_is_withheld(core, group, STORE_FORMAT_PACKED);
 
 	ret_percent[WIRE_TABLE_CURSORS] =
-		(uint8_t)(100 * state->cursors.slots.count /
-			  (is_small ? QR_CURSORS_SMALL : limits.table_rows));
+		(uint8_t)(100 * state->cursors.slots.count / limits.table_rows);
 	if (group->lease_count != 0)
 		ret_percent[WIRE_TABLE_LEASES] = percent_of(&core->coordinator.leases);
 	ret_percent[WIRE_TABLE_PARTS] = (uint8_t)qr_later(
-		100 * dp_transactions_taken(&state->transactions) /
-			(is_small ? DP_TRANSACTIONS_SMALL : state->transactions.capacity),
+		100 * dp_transactions_taken(&state->transactions) / state->transactions.capacity,
 		state->transactions.visible_end < state->committed_end);
 	ret_percent[WIRE_TABLE_SESSIONS] = (uint8_t)(100 * active / limits.sessions);
 	dp_partition_expire(group->partition, &clock); /* An idle log takes no snapshot to do so. */

@@ -47,7 +47,6 @@ static struct bench {
 	qr_ns now_ns;
 	uint8_t *frames[GROUPS_MAX];
 	uint32_t first_group; /* that consumers read */
-	bool combines;
 	uint64_t memory_id;
 	uint32_t waiting;
 	uint64_t read_blocks;
@@ -276,7 +275,6 @@ static void ask(uint32_t c, uint32_t max_bytes)
 				       .offset = bench->consumers[c].next,
 				       .max_bytes = max_bytes,
 				       .attributes = true,
-				       .combines = bench->combines,
 				       .memory_id = bench->memory_id};
 	uint8_t bytes[WIRE_DATAGRAM_MIN];
 	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
@@ -355,17 +353,13 @@ static void more_is_in_flight_only_without_appends(void **state)
 	assert_in_range(bench->inflight_max_blocks, 2 * STORE_READ_BLOCKS_MAX, DP_IDLE_READ_BLOCKS);
 }
 
-static void lone_entries_share_datagrams_only_on_request(void **state)
+static void lone_entries_share_datagrams(void **state)
 {
 	(void)state;
 	begin((struct shape){1, 1000, 1, 100, 64, 1024});
-	bench->combines = true;
 	(void)drain(1, 1 << 20);
 	assert_int_equal(bench->consumers[0].next, 1000);
 	assert_in_range(bench->datagrams, 11, 30);
-	bench->combines = false;
-	(void)drain(1, 1 << 20);
-	assert_int_equal(bench->datagrams, 1000);
 }
 
 static void a_repair_or_a_cut_makes_reads_go_to_the_disk_again(void **state)
@@ -419,7 +413,6 @@ static void only_a_client_that_names_the_memory_gets_loans(void **state)
 {
 	(void)state;
 	begin((struct shape){1, 30, 50, 996, 64, 1024});
-	bench->combines = true;
 	bench->memory_id = MEMORY_ID + 1;
 	(void)drain(1, 70000);
 	assert_int_equal(bench->core->stats.lent_bytes, 0);
@@ -434,7 +427,6 @@ static void short_loans_from_the_window_copy_little_in_one_turn(void **state)
 	(void)state;
 	begin((struct shape){1, 8, 100, 996, 128, 1024});
 	bench->first_group = 1;
-	bench->combines = true;
 	bench->memory_id = MEMORY_ID;
 	for (uint32_t c = 0; c < 8; c++) {
 		bench->consumers[c].next = (qr_offset)100 * c;
@@ -546,7 +538,7 @@ int main(void)
 		TEST(a_thousand_partitions_are_read_once),
 		TEST(a_cache_that_is_far_too_small_still_serves_everybody),
 		TEST(more_is_in_flight_only_without_appends),
-		TEST(lone_entries_share_datagrams_only_on_request),
+		TEST(lone_entries_share_datagrams),
 		TEST(a_repair_or_a_cut_makes_reads_go_to_the_disk_again),
 		TEST(a_new_log_in_the_place_of_a_deleted_one_has_its_own_records),
 		TEST(damage_ends_a_read_only_at_the_damaged_entry),

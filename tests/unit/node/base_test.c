@@ -135,7 +135,7 @@ static struct qr_span put_narrow_and_wide(struct qr_writer *writer, enum wire_ch
 	return (struct qr_span){writer->start, qr_writer_size(writer)};
 }
 
-static void a_wide_record_switches_the_log_to_format_4(void **state)
+static void every_kind_of_chunk_takes_a_wide_record(void **state)
 {
 	const enum wire_chunk_kind kinds[] = {WIRE_CHUNK_BASE, WIRE_CHUNK_ATTRIBUTED,
 					      WIRE_CHUNK_PART};
@@ -146,7 +146,6 @@ static void a_wide_record_switches_the_log_to_format_4(void **state)
 
 		(void)set_up(state);
 		assert_int_equal(append_piece(0), QR_OK);
-		assert_int_equal(group()->partition->switched[STORE_FORMAT_PACKED], 0);
 		if (kinds[k] == WIRE_CHUNK_BASE) {
 			wire_put_base_piece(&writer,
 					    &(struct wire_base_piece){.id = 7, .end = END});
@@ -158,11 +157,10 @@ static void a_wide_record_switches_the_log_to_format_4(void **state)
 		}
 		assert_int_equal(append(kinds[k], k + 1, put_narrow_and_wide(&writer, kinds[k])),
 				 QR_OK);
-		assert_int_not_equal(group()->partition->switched[STORE_FORMAT_PACKED], 0);
 	}
 }
 
-static void an_older_reader_stops_before_a_wide_survivor(void **state)
+static void a_wide_survivor_shares_its_slice(void **state)
 {
 	uint8_t body[1024];
 	uint8_t bulk[1024];
@@ -170,16 +168,11 @@ static void an_older_reader_stops_before_a_wide_survivor(void **state)
 	const struct wire_base_piece piece = {
 		.end = END, .survivors = put_narrow_and_wide(&writer, WIRE_CHUNK_BASE)};
 	struct dp_read read = {.attributes = true, .base.end = END};
+	struct dp_slice slice = {.bulk = bulk, .room = sizeof(bulk), .limit = sizeof(bulk)};
 
 	(void)state;
-	for (uint32_t turn = 0; turn < 3; turn++) {
-		struct dp_slice slice = {.bulk = bulk, .room = sizeof(bulk), .limit = sizeof(bulk)};
-
-		read.combines = turn == 2;
-		dp_slice_fill_base(&slice, &read, &piece);
-		assert_int_equal(read.next, turn == 2 ? END : 1);
-		assert_int_equal(slice.is_too_wide, turn == 1);
-	}
+	dp_slice_fill_base(&slice, &read, &piece);
+	assert_int_equal(read.next, END);
 }
 
 static void a_base_needs_the_setting(void **state)
@@ -229,8 +222,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup(a_piece_takes_no_offsets_and_must_be_well_formed, set_up),
 		cmocka_unit_test_setup(a_base_needs_the_setting, set_up),
-		cmocka_unit_test_setup(a_wide_record_switches_the_log_to_format_4, set_up),
-		cmocka_unit_test_setup(an_older_reader_stops_before_a_wide_survivor, set_up),
+		cmocka_unit_test_setup(every_kind_of_chunk_takes_a_wide_record, set_up),
+		cmocka_unit_test_setup(a_wide_survivor_shares_its_slice, set_up),
 		cmocka_unit_test_setup(only_a_reader_that_knows_bases_gets_one, set_up),
 		cmocka_unit_test_setup(a_replica_behind_the_cleaner_serves_it_nothing, set_up),
 		cmocka_unit_test_setup(a_replica_without_the_base_names_only_the_cutoff, set_up),

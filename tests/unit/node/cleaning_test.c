@@ -169,7 +169,7 @@ static void fill_table(void)
 /** QR_BUSY means that an unused cursor gives way. */
 static enum qr_error find_room(void)
 {
-	return dp_cursors_find_room(rig->core, group(), "new", 0, &(uint32_t){0});
+	return dp_cursors_find_room(rig->core, group(), "new", &(uint32_t){0});
 }
 
 static void a_step_evicts_no_group_and_no_transactor(void **state)
@@ -198,11 +198,9 @@ static void the_base_has_a_place_in_a_full_table(void **state)
 {
 	(void)state;
 	fill_table();
-	assert_int_equal(group()->partition->switched[STORE_FORMAT_PACKED], 0);
 	group()->config.settings.compaction = QR_COMPACTION_ON;
 	write_cursor(WIRE_CURSOR_SET, WIRE_BASE_CURSOR);
 	assert_true(has_cursor(WIRE_BASE_CURSOR));
-	assert_int_not_equal(group()->partition->switched[STORE_FORMAT_PACKED], 0);
 	write_cursor(WIRE_CURSOR_DELETE, WIRE_BASE_CURSOR);
 	assert_int_equal(find_room(), QR_TOO_LARGE);
 }
@@ -225,7 +223,7 @@ static void claim(uint64_t number, const char *name, qr_offset offset, enum qr_e
 	peer_agree(rig);
 }
 
-static void a_claim_secures_its_place_and_its_format(void **state)
+static void a_claim_secures_its_place(void **state)
 {
 	const struct dp_partition_state *partition = group()->partition;
 
@@ -233,7 +231,6 @@ static void a_claim_secures_its_place_and_its_format(void **state)
 	fill_table();
 	write_cursor(WIRE_CURSOR_DELETE, "g0");
 	claim(1, "claimed", 99, QR_OK);
-	assert_int_not_equal(partition->switched[STORE_FORMAT_PACKED], 0);
 	claim(2, "claimed", 99, QR_OK);
 	claim(3, "late", 0, QR_TOO_LARGE);
 	write_cursor(WIRE_CURSOR_SET, "g0");
@@ -251,8 +248,7 @@ static void only_names_of_transactors_expire_while_there_is_room(void **state)
 	write_cursor(WIRE_CURSOR_DELETE, "g2");
 	pass(30 * DAY, 0);
 	assert_int_equal(find_room(), QR_OK);
-	assert_int_equal(dp_cursors_find_room(rig->core, group(), "@new", 0, &(uint32_t){0}),
-			 QR_BUSY);
+	assert_int_equal(dp_cursors_find_room(rig->core, group(), "@new", &(uint32_t){0}), QR_BUSY);
 	assert_int_equal(dp_cursor_named(&group()->partition->cursors, "@t1")->index, 0);
 }
 
@@ -404,7 +400,7 @@ int main(void)
 		cmocka_unit_test_setup(the_base_has_a_place_in_a_full_table, set_up),
 		cmocka_unit_test_setup(only_gateways_use_an_offset_beyond_the_end, set_up),
 		cmocka_unit_test_setup(one_subject_leaves_room_for_others, set_up),
-		cmocka_unit_test_setup(a_claim_secures_its_place_and_its_format, set_up),
+		cmocka_unit_test_setup(a_claim_secures_its_place, set_up),
 		cmocka_unit_test_setup(only_names_of_transactors_expire_while_there_is_room,
 				       set_up),
 		cmocka_unit_test_setup(a_session_with_an_open_transaction_is_not_evicted, set_up),

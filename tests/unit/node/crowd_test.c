@@ -1,4 +1,5 @@
 /* One core with more groups than a few hundred: all of them are heard. */
+#include "consensus/wire/rows.h"
 #include "consensus/wire/wire.h"
 #include "dataplane/node/core.h"
 #include "tests/unit/storage/disk.h"
@@ -66,10 +67,11 @@ static void hear(const struct dp_tx *tx)
 	struct wire_header header;
 	struct wire_message message;
 	struct qr_reader messages;
+	struct wire_rows rows = {0};
 
 	assert_int_equal(wire_open((struct qr_span){tx->data, tx->size_bytes}, &header, &messages),
 			 QR_OK);
-	while (tx->peer == 2 && wire_next(&messages, &message) == QR_OK)
+	while (tx->peer == 2 && wire_next_unpacked(&messages, &rows, &message) == QR_OK)
 		crowd->heard[message.group - 1] |= message.type == WIRE_RAFT;
 }
 

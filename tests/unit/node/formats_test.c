@@ -1,11 +1,11 @@
-/* When a leader switches a log's format, how it closes a log, and how it holds many reads. */
+/* A leader's log format, outdated peers and clients, closing a log, and holding many reads. */
 #include "dataplane/node/leader/leader.h"
 #include "tests/fuzz/node_peer.h"
 #include "tests/unit/unit.h"
 
 #include "consensus/base/crc.h"
 #include "dataplane/node/clients/clients.h"
-#include "dataplane/node/edge/send.h"
+#include "dataplane/node/group/life.h"
 #include "storage/engine/internal.h"
 
 #define TEXT(literal) ((struct qr_span){(const uint8_t *)(literal), sizeof(literal) - 1})
@@ -16,7 +16,6 @@ static const uint64_t nonce[2] = {1, 2};
 static struct snapshot snapshot;
 static struct rig *rig;
 static uint8_t datagram[WIRE_DATAGRAM_MIN];
-static struct wire_obstacle named; /* by the last refusal */
 
 static struct dp_group *group(void)
 {
@@ -50,33 +49,6 @@ static int set_up(void **state)
 	return 0;
 }
 
-static size_t room_after_announcement(struct dp_peer *peer, enum store_format format)
-{
-	struct qr_message heartbeat = {.kind = QR_MESSAGE_HEARTBEAT,
-				       .from = peer->config.node,
-				       .log_term = format,
-				       .last = qr_nodes_of(peer->config.node)};
-	static struct dp_tx tx = {.data = datagram, .capacity_bytes = sizeof(datagram)};
-	struct qr_writer writer;
-
-	dp_formats_hear(rig->core, &heartbeat);
-	rig->core->tx = &tx;
-	rig->core->tx_used = 0;
-	assert_non_null(dp_send_begin_peer(rig->core, peer, &writer));
-	return (size_t)(writer.end - writer.start);
-}
-
-static void an_older_peer_gets_no_datagram_beyond_its_buffers(void **state)
-{
-	struct dp_peer *peer = &rig->core->peers[0];
-
-	(void)state;
-	peer->config.datagram_max = 1200;
-	peer->config.released_max = 600;
-	assert_int_equal(room_after_announcement(peer, STORE_FORMAT_PACKED), 1200);
-	assert_int_equal(room_after_announcement(peer, STORE_FORMAT_CLOSABLE), 600);
-}
-
 /** Send one record. @return the refusal; QR_OK: it is in the open entry. */
 static enum qr_error offer(enum wire_chunk_kind kind, struct qr_span body)
 {
@@ -98,21 +70,10 @@ static enum qr_error offer(enum wire_chunk_kind kind, struct qr_span body)
 	rig_send(rig, 0, &writer);
 	if (rig->core->reply_count != 0) {
 		status = rig->core->replies[rig->core->reply_head].chunk.status;
-		named = rig->core->replies[rig->core->reply_head].chunk.refusal.obstacle;
 		rig_drain(rig);
 	}
 	assert_true(store_entry_is_open(group()->log) == (status == QR_OK));
 	return status;
-}
-
-/** A heartbeat's reply from an older release, which knows these nodes to support format 2. */
-static void say(qr_node from, qr_nodes understanding)
-{
-	const struct qr_message reply = {.kind = QR_MESSAGE_HEARTBEAT_REPLY,
-					 .term = group()->status->term,
-					 .next_term = understanding};
-
-	peer_send(rig, from, group()->config.group, &reply);
 }
 
 static uint8_t slot_version(uint8_t which)
@@ -120,117 +81,70 @@ static uint8_t slot_version(uint8_t which)
 	return rig->disks[which].slots[4];
 }
 
-static void an_old_member_prevents_attributes_until_it_is_upgraded(void **state)
+/* Release 0.5.0 knows format 5 only for data entries, and would restore others in it. */
+static void a_log_has_format_4_from_its_first_entry(void **state)
 {
 	(void)state;
-	say(3, 0);
-	say(1, 0xe); /* hearsay does not override it */
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
-	assert_true(named.node == 3 && !named.is_unreachable);
+	assert_int_equal(group()->partition->switched[STORE_FORMAT_PACKED], 1);
 	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_OK);
 	peer_agree(rig);
-	assert_int_equal(slot_version(0), STORE_FORMAT_FIRST);
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
-	peer_agree(rig);
-	assert_int_equal(group()->partition->committed_end, 2);
-	assert_int_equal(slot_version(0), STORE_FORMAT_ATTRIBUTED);
-	assert_int_equal(slot_version(1), STORE_FORMAT_FIRST);
+	assert_int_equal(slot_version(0), STORE_FORMAT_PACKED);
+	assert_int_equal(slot_version(1), STORE_FORMAT_PACKED);
 }
 
-/** Move the beginnings of the wait for node 3 into the past. */
-static void wait_in_vain(void)
+/** A heartbeat of a later term, from a node whose newest log format is `format`. */
+static void claim_leadership(qr_node from, enum store_format format)
 {
-	qr_ns long_ago_ns = rig->core->now_ns - DP_FORMAT_PATIENCE_NS - RIG_TIMEOUT_NS;
+	const struct qr_message heartbeat = {.kind = QR_MESSAGE_HEARTBEAT,
+					     .term = group()->status->term + 1,
+					     .log_term = format};
+	struct qr_writer writer = begin();
 
-	group()->leader.gate.awaited_ns = group()->leader.tenure_ns = long_ago_ns;
-	dp_core_find_peer(rig->core, 3)->met_ns = long_ago_ns;
+	wire_put_raft(&writer, group()->config.group, &heartbeat);
+	rig_send(rig, from, &writer);
 }
 
-static void an_unknown_member_has_time_to_answer(void **state)
+static void an_outdated_peer_is_ignored_until_it_restarts(void **state)
 {
+	const struct qr_message append = {.kind = QR_MESSAGE_APPEND,
+					  .term = group()->status->term + 1};
+
 	(void)state;
-	dp_formats_forget(rig->core, 3);
-	dp_core_find_peer(rig->core, 3)->heard_ns = 0;
-	wait_in_vain(); /* no chunk has waited yet */
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	wait_in_vain();
-	group()->leader.tenure_ns = rig->core->now_ns; /* an election */
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	wait_in_vain();
-	rig->senders[3].incarnation++; /* a start */
-	peer_tell_time(rig, 3, rig_time(rig));
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	say(3, 0x8);
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
+	claim_leadership(3, STORE_FORMAT_PACKED);
+	peer_send(rig, 3, group()->config.group, &append);
+	assert_true(dp_group_is_leader(group()));
+	assert_int_equal(rig->core->stats.drops[WIRE_DROP_VERSION], 2);
+	rig->senders[3].incarnation++;
+	peer_send(rig, 3, group()->config.group, &append);
+	assert_int_equal(group()->status->leader, 3);
+	claim_leadership(1, STORE_FORMAT_PAGED);
+	assert_int_equal(group()->status->leader, 1);
 }
 
-static void a_member_that_lives_but_answers_no_heartbeat_is_named(void **state)
-{
-	(void)state;
-	rig->senders[3].incarnation++; /* it may have come back as any release */
-	peer_tell_time(rig, 3, rig_time(rig));
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	wait_in_vain();
-	peer_tell_time(rig, 3, rig_time(rig));
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
-	assert_true(named.node == 3 && named.is_unreachable);
-	say(1, 0xe);
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
-}
-
-static void after_the_first_record_no_member_is_awaited(void **state)
+static void an_outdated_client_gets_times_but_no_records(void **state)
 {
 	(void)state;
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
 	peer_agree(rig);
-	rig_restart(rig, &snapshot, 0);
-	rig_drain(rig);
-	peer_follow(rig);
-	dp_formats_forget(rig->core, 3);
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
-	say(3, 0);
-	assert_true(dp_format_excludes(rig->core, group(), qr_nodes_of(3)));
-	assert_false(dp_format_excludes(rig->core, rig_group(rig, 1), qr_nodes_of(3)));
+	for (uint32_t max_bytes = 0; max_bytes < 2; max_bytes++) {
+		struct qr_writer writer = begin();
+
+		for (unsigned copy = 0; copy < WIRE_READ_COPIES_TIME; copy++)
+			wire_put_read(&writer, group()->config.group,
+				      &(struct wire_read){.request = 1, .max_bytes = max_bytes});
+		rig_send(rig, 0, &writer);
+		assert_int_equal(rig->core->read_count, max_bytes == 0);
+		assert_int_equal(rig->core->reply_count, max_bytes != 0);
+		if (max_bytes != 0)
+			assert_int_equal(rig->core->replies[rig->core->reply_head].records.status,
+					 QR_VERSION);
+		rig_drain(rig);
+	}
 }
 
 static enum qr_error close_log(void)
 {
 	return dp_close_request(rig->core, group());
-}
-
-static void a_remembered_member_that_is_down_delays_nothing(void **state)
-{
-	(void)state;
-	dp_formats_forget(rig->core, 3);
-	dp_core_find_peer(rig->core, 3)->is_silent = true;
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	rig->published.support.nodes[STORE_FORMAT_ATTRIBUTED] = qr_nodes_of(3);
-	assert_int_equal(dp_format_refusal(rig->core, group(), STORE_FORMAT_CLOSABLE), QR_BUSY);
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
-}
-
-static void a_running_member_is_asked_in_case_it_was_downgraded(void **state)
-{
-	(void)state;
-	rig->published.support.nodes[STORE_FORMAT_ATTRIBUTED] = qr_nodes_of(3);
-	rig->senders[3].incarnation++;
-	peer_tell_time(rig, 3, rig_time(rig));
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_BUSY);
-	say(3, 0);
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_UNSUPPORTED);
-}
-
-static void an_unconfirmed_upgrade_allows_only_the_switches_that_are_asked_for(void **state)
-{
-	(void)state;
-	rig->published.level = (struct wire_level){WIRE_LEVEL_0_2_0, WIRE_LEVEL_NEWEST, 0};
-	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
-	assert_int_equal(dp_format_refusal(rig->core, group(), STORE_FORMAT_PACKED), QR_OK);
-	rig->published.level.confirmed = WIRE_LEVEL_0_3_0;
-	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_HASHED);
-	assert_true(dp_format_is_withheld(rig->core, group(), STORE_FORMAT_PACKED));
-	rig->published.level.confirmed = WIRE_LEVEL_NEWEST;
-	assert_true(dp_format_is_usable(rig->core, group(), STORE_FORMAT_NEWEST));
 }
 
 static void only_a_holder_of_the_key_confirms_an_upgrade(void **state)
@@ -251,69 +165,6 @@ static void only_a_holder_of_the_key_confirms_an_upgrade(void **state)
 	assert_int_equal(dp_core_learned_level(rig->core), WIRE_LEVEL_NEWEST);
 }
 
-static void a_member_of_format_2_prevents_closing_but_not_attributes(void **state)
-{
-	(void)state;
-	say(3, 0xe);
-	assert_int_equal(close_log(), QR_UNSUPPORTED);
-	assert_true(group()->leader.gate.obstacle.node == 3 &&
-		    !group()->leader.gate.obstacle.is_unreachable);
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
-}
-
-static void a_future_release_supports_all_formats_of_this_one(void **state)
-{
-	const struct qr_message reply = {.kind = QR_MESSAGE_HEARTBEAT_REPLY,
-					 .term = group()->status->term,
-					 .log_term = STORE_FORMAT_NEWEST + 1,
-					 .last = 0xa};
-
-	(void)state;
-	dp_formats_forget(rig->core, 3);
-	dp_core_find_peer(rig->core, 3)->is_silent = true;
-	peer_send(rig, 1, group()->config.group, &reply);
-	assert_int_equal(dp_format_refusal(rig->core, group(), STORE_FORMAT_NEWEST), QR_OK);
-}
-
-static void a_node_that_is_too_old_becomes_no_learner(void **state)
-{
-	struct dp_change change = {.voters = 0x6};
-
-	(void)state;
-	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_OK);
-	peer_agree(rig);
-	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, KEYED), QR_OK);
-	peer_agree(rig);
-	say(3, 0);
-	change = (struct dp_change){group()->status->configuration_index, 0x6, 0x8};
-	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_UNSUPPORTED);
-	dp_formats_forget(rig->core, 3); /* so the leader finds out only afterwards */
-	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_OK);
-	say(3, 0);
-	assert_int_equal(dp_core_change_members(rig->core, 1, &change), QR_UNSUPPORTED);
-}
-
-static void a_trim_switches_the_log_only_if_all_members_support_hashes(void **state)
-{
-	(void)state;
-	say(3, 0xe);
-	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
-	dp_formats_forget(rig->core, 3);
-	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
-	assert_int_equal(group()->leader.gate.awaited, 0);
-	peer_send(rig, 3, group()->config.group,
-		  &(struct qr_message){.kind = QR_MESSAGE_HEARTBEAT_REPLY,
-				       .term = group()->status->term,
-				       .log_term = STORE_FORMAT_NEWEST,
-				       .last = 0xe});
-	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_HASHED);
-	rig->core->config.erase_expired = true;
-	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
-	rig->core->config.erase_expired = false;
-	memcpy(group()->config.name, "_audit", sizeof("_audit"));
-	assert_int_equal(dp_format_of_trim(rig->core, group()), STORE_FORMAT_FIRST);
-}
-
 static void a_log_is_closed_once_its_close_entry_is_committed(void **state)
 {
 	(void)state;
@@ -325,8 +176,6 @@ static void a_log_is_closed_once_its_close_entry_is_committed(void **state)
 	assert_int_equal(close_log(), QR_OK);
 	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_UNKNOWN_GROUP);
 	assert_int_equal(group()->partition->committed_end, 1);
-	assert_int_equal(slot_version(0), STORE_FORMAT_CLOSABLE);
-	assert_int_equal(slot_version(1), STORE_FORMAT_FIRST);
 }
 
 static void a_closed_log_answers_a_repeated_trim(void **state)
@@ -380,7 +229,7 @@ static void malformed_attributes_never_enter_the_log(void **state)
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, TEXT("\0\0\0\0")), QR_MALFORMED);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, TEXT("\4\0\0\0\1\3kv")), QR_MALFORMED);
 	assert_int_equal(offer(WIRE_CHUNK_ATTRIBUTED, TEXT("\1\0\0\0\0\1\0\0\0\0")), QR_MALFORMED);
-	assert_int_equal(slot_version(0), STORE_FORMAT_FIRST);
+	assert_int_equal(store_log_end(group()->log), 0);
 }
 
 static uint32_t hold_reads(uint32_t count, uint32_t wait_ms)
@@ -429,23 +278,14 @@ static void closing_ends_parked_reads(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		STORY(an_old_member_prevents_attributes_until_it_is_upgraded),
-		STORY(an_unknown_member_has_time_to_answer),
-		STORY(a_member_that_lives_but_answers_no_heartbeat_is_named),
-		STORY(after_the_first_record_no_member_is_awaited),
-		STORY(a_remembered_member_that_is_down_delays_nothing),
-		STORY(a_running_member_is_asked_in_case_it_was_downgraded),
-		STORY(an_unconfirmed_upgrade_allows_only_the_switches_that_are_asked_for),
+		STORY(a_log_has_format_4_from_its_first_entry),
+		STORY(an_outdated_peer_is_ignored_until_it_restarts),
+		STORY(an_outdated_client_gets_times_but_no_records),
 		STORY(only_a_holder_of_the_key_confirms_an_upgrade),
-		STORY(a_member_of_format_2_prevents_closing_but_not_attributes),
-		STORY(a_future_release_supports_all_formats_of_this_one),
-		STORY(a_node_that_is_too_old_becomes_no_learner),
-		STORY(a_trim_switches_the_log_only_if_all_members_support_hashes),
 		STORY(a_log_is_closed_once_its_close_entry_is_committed),
 		STORY(a_closed_log_answers_a_repeated_trim),
 		STORY(a_closed_log_stays_closed_after_a_start_from_a_snapshot),
 		STORY(the_logs_of_the_configuration_and_of_the_daemons_cannot_be_closed),
-		STORY(an_older_peer_gets_no_datagram_beyond_its_buffers),
 		STORY(closing_ends_parked_reads),
 		STORY(malformed_attributes_never_enter_the_log),
 		STORY(parked_reads_end_with_a_record_or_with_their_time),

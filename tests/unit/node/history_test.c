@@ -193,17 +193,6 @@ static void an_empty_node_joins_no_peer_that_has_withdrawn(void **state)
 	assert_int_equal(meet(3, decreed).offer.id, decreed.id);
 }
 
-static void a_peer_without_a_tag_is_foreign_unless_it_introduces_itself(void **state)
-{
-	(void)state;
-	begin(founded);
-	for (unsigned second = 0; second < 8; second++) {
-		rig->now_ns += SECOND;
-		assert_false(accepts(1, &released) || accepts(3, &blank));
-		assert_int_equal(meet(3, blank).foreign, second < 5 ? 0 : qr_nodes_of(1));
-	}
-}
-
 static void only_the_lowest_node_draws_the_id(void **state)
 {
 	(void)state;
@@ -255,7 +244,6 @@ int main(void)
 		cmocka_unit_test(only_a_later_decree_replaces_a_history),
 		cmocka_unit_test(an_empty_node_is_not_replaced_by_the_history_that_it_has_joined),
 		cmocka_unit_test(an_empty_node_joins_no_peer_that_has_withdrawn),
-		cmocka_unit_test(a_peer_without_a_tag_is_foreign_unless_it_introduces_itself),
 		cmocka_unit_test(only_the_lowest_node_draws_the_id),
 		cmocka_unit_test(a_released_history_speaks_only_when_asked),
 		cmocka_unit_test(introductions_never_move_a_core_to_another_history),

@@ -200,15 +200,6 @@ static void a_text_beyond_the_inbox_is_left_alone(void **state)
 	assert_int_equal(fetched()->count, 0);
 }
 
-static void an_earlier_release_gets_few_offers(void **state)
-{
-	(void)state;
-	sides[1].rig->published.layout = NULL;
-	publish(&sides[0], 7, 100);
-	run(60000 * MS);
-	assert_in_range(sides[0].sent, 5, 15);
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -220,7 +211,6 @@ int main(void)
 		TEST(the_inbox_waits_for_the_main_thread),
 		TEST(a_refused_text_is_fetched_again_after_a_pause),
 		TEST(a_text_beyond_the_inbox_is_left_alone),
-		TEST(an_earlier_release_gets_few_offers),
 	};
 
 	return cmocka_run_group_tests_name("node/layout", tests, NULL, NULL);

@@ -34,7 +34,7 @@ static struct node {
 static qr_ns now_ns = 1000000000;
 static uint32_t permits = 8;
 static bool is_slow;	  /* disks queue all operations, and complete one in each step */
-static bool hides_delays; /* the peers' delays stay unknown, as with release 0.4.0 */
+static bool hides_delays; /* the peers' delays stay unknown */
 static uint64_t sent_bytes;
 
 static struct dp_core_config config_of(qr_node id)

@@ -68,7 +68,6 @@ static void the_memo_is_that_of_the_latest_transaction(void **state)
 	mark(0, WIRE_STEP_COMMIT);
 	assert_false(begin(8, 4 + WIRE_ENDING_COMMITTED, false));
 	assert_true(begin(8, 4 + WIRE_ENDING_COMMITTED, true));
-	assert_int_not_equal(group->partition->switched[STORE_FORMAT_PACKED], 0);
 	assert_false(begin(8, 4 + WIRE_ENDING_COMMITTED, true));
 	mark(1, WIRE_STEP_WITHDRAW);
 	assert_false(begin(8, 4 + WIRE_ENDING_COMMITTED, true));
@@ -122,24 +121,6 @@ static void each_join_of_an_empty_part_is_logged(void **state)
 	assert_int_equal(table->count, 1);
 }
 
-/* Snapshots of an earlier format would forget the evicted session, and its batch could repeat. */
-static void an_eviction_switches_the_format(void **state)
-{
-	(void)state;
-	for (uint64_t id = 0; id <= RIG_SESSIONS; id++) {
-		const struct wire_session_open open = {
-			.nonce = {(uint64_t)WIRE_RELAYED_MARK << 32, id + 1}};
-
-		assert_int_equal(group->partition->switched[STORE_FORMAT_CLOSABLE], 0);
-		rig->idle_until = 0;
-		dp_producers_open(rig->core, group, &open, (struct dp_address){0});
-		assert_int_not_equal(dp_sessions_find_nonce(group->sessions, open.nonce),
-				     DP_SESSION_NONE);
-		peer_agree(rig);
-	}
-	assert_int_not_equal(group->partition->switched[STORE_FORMAT_CLOSABLE], 0);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -147,7 +128,6 @@ int main(void)
 		cmocka_unit_test_setup(a_claim_waits_for_the_mark_of_its_predecessor, set_up),
 		cmocka_unit_test_setup(a_late_mark_leaves_the_latest_outcome, set_up),
 		cmocka_unit_test_setup(each_join_of_an_empty_part_is_logged, set_up),
-		cmocka_unit_test_setup(an_eviction_switches_the_format, set_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

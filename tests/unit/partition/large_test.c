@@ -200,14 +200,9 @@ static uint32_t fill_parts(void)
 	return partition->transactions.count;
 }
 
-static void only_format_4_holds_thousands_of_open_transactions(void **state)
+static void a_table_holds_thousands_of_open_transactions(void **state)
 {
 	(void)state;
-	format = STORE_FORMAT_CLOSABLE;
-	assert_int_equal(fill_parts(), DP_TRANSACTIONS_SMALL);
-	assert_true(dp_partition_fills_format_3(partition));
-	format = STORE_FORMAT_PACKED;
-	settle(step_of(part_of(1, 1, WIRE_PART_ABORT)));
 	assert_int_equal(fill_parts(), 4096);
 	restart(0);
 	settle(step_of(part_of(4000, 1, WIRE_PART_ABORT)));
@@ -504,13 +499,11 @@ static void format_3_keeps_the_newest_evicted_producers_beside_its_outcomes(void
 	for (uint64_t producer = 1; producer <= DP_OUTCOMES_SMALL; producer++) {
 		uint64_t session = open_session(producer, 0).session;
 
-		assert_false(dp_partition_fills_format_3(partition));
 		settle(entry_of_record(partition->last + 1, session, 0));
 		settle(expiry_of(session));
 		if (producer == 10)
 			restart(600);
 	}
-	assert_true(dp_partition_fills_format_3(partition));
 	restart(0);
 	assert_true(has_memo(7));
 	assert_int_equal(check(open_session(1, 0), 0), QR_OK);
@@ -541,7 +534,7 @@ int main(void)
 		CASE(large_batches_have_an_exact_span),
 		CASE(a_late_skip_reopens_no_sequence),
 		CASE(format_3_keeps_the_newest_evicted_producers_beside_its_outcomes),
-		CASE(only_format_4_holds_thousands_of_open_transactions),
+		CASE(a_table_holds_thousands_of_open_transactions),
 		CASE(recovery_takes_no_rows_for_finished_transactions),
 	};
 

@@ -551,12 +551,10 @@ static void sample_of_group(struct qr_prng *prng, enum wire_type type, union any
 		ret_it->cursor = (struct wire_cursor){any(prng), up_to(prng, WIRE_CURSOR_DELETE),
 						      slot,	 any(prng),
 						      any(prng), any(prng),
-						      "",	 cursor.note,
-						      false};
+						      "",	 cursor.note};
 		if (ret_it->cursor.op != WIRE_CURSOR_LIST) {
 			memcpy(ret_it->cursor.name, cursor.name, sizeof(cursor.name));
-		} else if (slot % 2 == 0) {
-			ret_it->cursor.wants_page = true;
+		} else {
 			ret_it->cursor.slot *= slot;
 		}
 	} else if (type == WIRE_CURSOR_REPLY) {
@@ -772,7 +770,6 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 					     any(prng),
 					     any32(prng),
 					     any32(prng),
-					     false,
 					     false,
 					     false,
 					     any(prng) * up_to(prng, 1),
