@@ -11,9 +11,7 @@
 
 #define MISSING_BYTES 16
 #define CLOCK_BYTES 24
-#define CLOCK_WITH_LEAP_BYTES 40
 #define WATCH_BYTES 16
-#define WATCH_WITH_TIMES_BYTES 48
 #define SUPPLY_BIT ((uint64_t)1 << 63) /* of a fragment's term; no term is that high */
 
 _Static_assert(6 * 8 + 2 * 4 + 8 == WIRE_FRAGMENT_BYTES, "the fixed fields of a fragment");
@@ -320,16 +318,14 @@ void wire_put_clock(struct qr_writer *writer, const struct wire_clock *clock)
 	wire_message_end(writer, header, 0);
 }
 
-/** The header of a message of no group that is alone in its datagram. */
-static bool begin_alone(struct qr_reader *reader, uint8_t type, uint16_t size_bytes)
+/** Read the header of a message of no group that is alone in its datagram. */
+static bool begin_alone(struct qr_reader *reader, uint8_t type)
 {
-	if (qr_reader_left(reader) == 0 || *reader->at != type)
-		return false;
-	(void)qr_read_u8(reader);
-	wire_read_zeros(reader, 1);
-	wire_require(reader, qr_read_u16(reader) == size_bytes);
-	wire_read_zeros(reader, sizeof(qr_group));
-	return true;
+	qr_group group = 0;
+	bool is_found = wire_enter_last(reader, type, &group);
+
+	wire_require(reader, group == 0);
+	return is_found;
 }
 
 enum qr_error wire_get_clock(const struct qr_reader *messages, struct wire_clock *ret_clock)
@@ -338,7 +334,7 @@ enum qr_error wire_get_clock(const struct qr_reader *messages, struct wire_clock
 	bool has_leap = qr_reader_left(&reader) > WIRE_MESSAGE_HEADER_BYTES + CLOCK_BYTES;
 	struct wire_clock clock;
 
-	if (!begin_alone(&reader, WIRE_CLOCK, has_leap ? CLOCK_WITH_LEAP_BYTES : CLOCK_BYTES))
+	if (!begin_alone(&reader, WIRE_CLOCK))
 		return QR_NOT_FOUND;
 	clock.time_ns = qr_read_u64(&reader);
 	clock.agreed_ns = qr_read_u64(&reader);
@@ -375,7 +371,7 @@ enum qr_error wire_get_watch(const struct qr_reader *messages, struct wire_watch
 	bool has_times = qr_reader_left(&reader) > WIRE_MESSAGE_HEADER_BYTES + WATCH_BYTES;
 	struct wire_watch watch = {0};
 
-	if (!begin_alone(&reader, WIRE_WATCH, has_times ? WATCH_WITH_TIMES_BYTES : WATCH_BYTES))
+	if (!begin_alone(&reader, WIRE_WATCH))
 		return QR_NOT_FOUND;
 	watch.led = qr_read_u64(&reader);
 	watch.followed = qr_read_u64(&reader);
@@ -410,7 +406,7 @@ enum qr_error wire_get_history(const struct qr_reader *messages, struct wire_his
 	struct wire_history message;
 	uint8_t flags;
 
-	if (!begin_alone(&reader, WIRE_HISTORY, WIRE_HISTORY_BYTES))
+	if (!begin_alone(&reader, WIRE_HISTORY))
 		return QR_NOT_FOUND;
 	message.history = qr_history_read(&reader);
 	message.nodes = qr_read_u64(&reader);

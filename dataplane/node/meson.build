@@ -44,6 +44,7 @@ qr_node_sources = files(
   'edge/greetings.c',
   'edge/guard.c',
   'edge/quota.c',
+  'edge/request.c',
   'edge/send.c',
   'group/apply.c',
   'group/budget.c',

@@ -133,236 +133,147 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 		dp_core_drop(core, error == QR_VERSION ? WIRE_DROP_VERSION : WIRE_DROP_MALFORMED);
 }
 
-/** What may follow a request in its datagram, and completes it. */
-struct trailer {
-	unsigned copies;    /* of a READ */
-	uint64_t memory_id; /* of a BORROW */
-	struct wire_fence fence;
-	struct wire_search search;
-	struct wire_campaign campaign;
-};
-
-static enum qr_error receive_read(struct dp_core *core, struct dp_group *group,
-				  const struct wire_message *message, const struct trailer *trailer,
-				  struct dp_address from)
+static void receive_tail(struct dp_core *core, struct dp_group *group,
+			 const struct dp_client_request *request, struct dp_address from)
 {
-	struct wire_read read;
-	enum qr_error error = wire_get_read(message, &read);
+	struct dp_tail tail = {.group = group,
+			       .to = from,
+			       .search = request->search,
+			       .campaign = request->campaign};
 
-	if (error != QR_OK)
-		return error;
-	read.attributes = trailer->copies >= WIRE_READ_COPIES_TIME;
-	read.undecided = trailer->copies >= WIRE_READ_COPIES_UNDECIDED;
-	read.memory_id = trailer->memory_id;
-	/* Only an outdated client asks for records like this, and it cannot decode all of them. */
-	if (read.attributes && read.max_bytes != 0 && trailer->copies < WIRE_READ_COPIES_ATTRIBUTES)
-		return dp_reply_decline(core, message, QR_VERSION, from);
-	dp_read_request(core, group, &read, from);
-	return QR_OK;
-}
-
-static enum qr_error receive_tail(struct dp_core *core, struct dp_group *group,
-				  const struct wire_message *message, const struct trailer *trailer,
-				  struct dp_address from)
-{
-	struct dp_tail request = {.group = group,
-				  .to = from,
-				  .search = trailer->search,
-				  .campaign = trailer->campaign};
-	struct wire_tail tail;
-	enum qr_error error = wire_get_tail(message, &tail);
-
-	if (error != QR_OK)
-		return error;
-	request.step.request = tail.request;
-	request.search.undecided = (tail.request & WIRE_REQUEST_UNCOMMITTED) != 0;
-	if (request.campaign.op != WIRE_CAMPAIGN_NONE) {
-		dp_election_request(core, &request);
+	tail.step.request = request->tail.request;
+	tail.search.undecided = (request->tail.request & WIRE_REQUEST_UNCOMMITTED) != 0;
+	if (tail.campaign.op != WIRE_CAMPAIGN_NONE) {
+		dp_election_request(core, &tail);
 	} else {
-		dp_tail_confirm(core, &request);
+		dp_tail_confirm(core, &tail);
 	}
-	return QR_OK;
 }
 
-static enum qr_error receive_group_request(struct dp_core *core, struct dp_group *group,
-					   const struct wire_message *message,
-					   const struct trailer *trailer, struct dp_address from)
+static void serve_group_request(struct dp_core *core, struct dp_group *group,
+				const struct dp_client_request *request, struct dp_address from)
 {
-	enum qr_error error = QR_MALFORMED;
-
-	if (message->type != WIRE_READ) /* a consumer reads all partitions, even the quiet ones */
+	if (request->type != WIRE_READ) /* a consumer reads all partitions, even the quiet ones */
 		dp_pace_expedite(core, group);
-	if (message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN)
+	if (request->type == WIRE_CHUNK || request->type == WIRE_SESSION_OPEN)
 		dp_gone_suspect(core, group);
-	if (message->type == WIRE_CHUNK) {
-		struct wire_chunk chunk;
-
-		error = wire_get_chunk(message, &chunk);
-		if (error == QR_OK)
-			dp_intake_chunk(core, group, &chunk, from);
-	} else if (message->type == WIRE_SESSION_OPEN) {
-		struct wire_session_open open;
-
-		error = wire_get_session_open(message, &open);
-		open.fence = trailer->fence;
-		if (error == QR_OK)
-			dp_producers_open(core, group, &open, from);
-	} else if (message->type == WIRE_READ) {
-		error = receive_read(core, group, message, trailer, from);
-	} else if (message->type == WIRE_TAIL) {
-		error = receive_tail(core, group, message, trailer, from);
-	} else if (message->type == WIRE_MEMBERS) {
-		struct wire_members members;
-
-		error = wire_get_members(message, &members);
-		if (error == QR_OK)
-			dp_membership_request(core, group, &members, from);
-	} else if (message->type == WIRE_CURSOR) {
-		struct wire_cursor cursor;
-
-		error = wire_get_cursor(message, &cursor);
-		if (error == QR_OK)
-			dp_cursors_request(core, group, &cursor, from);
-	} else if (message->type == WIRE_HEARTBEAT) {
-		struct wire_heartbeat heartbeat;
-
-		error = wire_get_heartbeat(message, &heartbeat);
-		if (error == QR_OK)
-			dp_coordinator_heartbeat(core, group, &heartbeat, from);
-	} else if (message->type == WIRE_STEP) {
-		struct wire_step step;
-
-		error = wire_get_step(message, &step);
-		if (error == QR_OK)
-			dp_steps_request(core, group, step, from);
+	if (request->type == WIRE_CHUNK) {
+		dp_intake_chunk(core, group, &request->chunk, from);
+	} else if (request->type == WIRE_SESSION_OPEN) {
+		dp_producers_open(core, group, &request->open, from);
+	} else if (request->type == WIRE_READ) {
+		dp_read_request(core, group, &request->read, from);
+	} else if (request->type == WIRE_TAIL) {
+		receive_tail(core, group, request, from);
+	} else if (request->type == WIRE_MEMBERS) {
+		dp_membership_request(core, group, &request->members, from);
+	} else if (request->type == WIRE_CURSOR) {
+		dp_cursors_request(core, group, &request->cursor, from);
+	} else if (request->type == WIRE_HEARTBEAT) {
+		dp_coordinator_heartbeat(core, group, &request->heartbeat, from);
+	} else {
+		QR_ASSERT(request->type == WIRE_STEP);
+		dp_steps_request(core, group, request->step, from);
 	}
-	return error;
 }
 
-/** Requests that concern the node, not a log. */
-static enum qr_error receive_node_request(struct dp_core *core, const struct wire_message *message,
-					  struct dp_address from)
+/** Queue the answer to a request that concerns the node, not a log. */
+static void serve_node_request(struct dp_core *core, const struct dp_client_request *request,
+			       struct dp_address from)
 {
-	struct dp_reply *reply;
-	enum qr_error error = QR_MALFORMED;
+	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_UNDECIDED, 0, from);
 
-	if (message->type == WIRE_DESCRIBE) {
-		struct wire_describe describe;
-
-		error = wire_get_describe(message, &describe);
-		reply = error == QR_OK ? dp_reply_post(core, DP_REPLY_DESCRIPTION, 0, from) : NULL;
-		if (reply != NULL)
-			reply->describe = describe;
-	} else if (message->type == WIRE_STATUS) {
-		struct wire_status status;
-
-		error = wire_get_status(message, &status);
-		reply = error == QR_OK ? dp_reply_post(core, DP_REPLY_STATUS, 0, from) : NULL;
-		if (reply != NULL)
-			reply->status = status;
-	} else if (message->type == WIRE_PATH) {
-		error = dp_paths_request(core, message, from);
-	} else if (message->type == WIRE_UNDECIDED) {
-		struct wire_undecided undecided;
-
-		error = wire_get_undecided(message, &undecided);
-		reply = error == QR_OK ? dp_reply_post(core, DP_REPLY_UNDECIDED, 0, from) : NULL;
-		if (reply != NULL)
-			reply->undecided = undecided;
+	if (reply == NULL)
+		return;
+	if (request->type == WIRE_DESCRIBE) {
+		reply->kind = DP_REPLY_DESCRIPTION;
+		reply->describe = request->describe;
+	} else if (request->type == WIRE_STATUS) {
+		reply->kind = DP_REPLY_STATUS;
+		reply->status = request->status;
+	} else {
+		reply->undecided = request->undecided;
 	}
-	return error;
-}
-
-static bool is_probe(const struct wire_message *message)
-{
-	struct wire_step step;
-
-	return message->type == WIRE_STEP && wire_get_step(message, &step) == QR_OK &&
-	       step.op == WIRE_STEP_PROBE;
 }
 
 /** Refuse a request for a group that is closed, or not here (NULL). */
-static enum qr_error decline_absent(struct dp_core *core, const struct dp_group *closed,
-				    const struct wire_message *message, struct dp_address from)
+static void decline_absent(struct dp_core *core, const struct dp_group *closed,
+			   const struct dp_client_request *request, struct dp_address from)
 {
-	enum qr_error error = dp_reply_decline(core, message, QR_UNKNOWN_GROUP, from);
-
-	if (closed == NULL && !dp_core_is_deleted(core, message->group))
-		return error;
-	if (is_probe(message)) {
+	dp_reply_decline(core, request, QR_UNKNOWN_GROUP, from);
+	if (closed == NULL && !dp_core_is_deleted(core, request->group))
+		return;
+	if (request->type == WIRE_STEP && request->step.op == WIRE_STEP_PROBE) {
 		/* Only a committed close entry proves that the partition had no part. */
-		if (closed == NULL && !dp_core_saw_close(core, message->group))
-			return error;
-		(void)dp_reply_post(core, DP_REPLY_CLOSED, message->group, from);
+		if (closed == NULL && !dp_core_saw_close(core, request->group))
+			return;
+		(void)dp_reply_post(core, DP_REPLY_CLOSED, request->group, from);
 	}
-	(void)dp_reply_post(core, DP_REPLY_DELETED, message->group, from);
-	return error;
+	(void)dp_reply_post(core, DP_REPLY_DELETED, request->group, from);
 }
 
-/** A READ of one append time returns no records, so it needs only the rights of a TAIL. */
-static bool is_permitted(struct dp_core *core, const struct dp_group *group,
-			 const struct wire_message *message, const struct trailer *trailer,
-			 const struct dp_address *from)
+/** The type of request whose rights this one needs. */
+static enum wire_type judged_type(const struct dp_client_request *request)
 {
-	const struct wire_message tail = {.type = WIRE_TAIL, .group = message->group};
-	const struct wire_message reading = {.type = WIRE_READ, .group = message->group};
-	const struct wire_message fence = {.type = WIRE_FENCE, .group = message->group};
-	struct wire_read read;
-
-	if (trailer->fence.fencing != WIRE_FENCING_NONE || /* which an ACL does not allow */
-	    trailer->campaign.op > WIRE_CAMPAIGN_OBSERVE)
-		message = &fence;
-	if (trailer->copies >= WIRE_READ_COPIES_TIME && wire_get_read(message, &read) == QR_OK &&
-	    read.max_bytes == 0)
-		message = &tail;
-	if (trailer->search.is_present) /* the reply reveals timestamps of records */
-		message = &reading;
-	return dp_callers_permit(core, from, message, group->config.name);
+	if (request->type == WIRE_SESSION_OPEN && request->open.fence.fencing != WIRE_FENCING_NONE)
+		return (enum wire_type)WIRE_FENCE; /* which an ACL does not allow */
+	if (request->type == WIRE_TAIL && request->search.is_present)
+		return WIRE_READ; /* the reply reveals timestamps of records */
+	if (request->type == WIRE_TAIL && request->campaign.op > WIRE_CAMPAIGN_OBSERVE)
+		return (enum wire_type)WIRE_FENCE;
+	if (request->type == WIRE_READ && request->read.attributes && request->read.max_bytes == 0)
+		return WIRE_TAIL; /* the reply has one append time, and no records */
+	return request->type;
 }
 
-/** `rest` is the part of the datagram after `message`. */
-static void receive_from_client(struct dp_core *core, const struct wire_message *message,
-				struct qr_reader *rest, struct dp_address from)
+static void receive_group_request(struct dp_core *core, const struct dp_client_request *request,
+				  struct dp_address from)
 {
-	struct trailer trailer = {
-		.copies = message->type == WIRE_READ ? wire_next_read_copies(rest, message) : 0};
-	bool is_for_node = message->type == WIRE_DESCRIBE || message->type == WIRE_STATUS ||
-			   message->type == WIRE_UNDECIDED || message->type == WIRE_PATH;
-	struct dp_group *group = is_for_node ? NULL : dp_core_find_group(core, message->group);
-	enum qr_error error = QR_OK;
+	struct dp_group *group = dp_core_find_group(core, request->group);
+	const enum wire_type type = judged_type(request);
 
-	if ((message->type == WIRE_SESSION_OPEN &&
-	     wire_next_fence(rest, &trailer.fence) != QR_OK) ||
-	    (trailer.copies >= WIRE_READ_COPIES_ATTRIBUTES &&
-	     wire_next_borrow(rest, &trailer.memory_id) != QR_OK) ||
-	    (message->type == WIRE_STATUS && dp_level_confirm(core, rest, &from) != QR_OK) ||
-	    (message->type == WIRE_TAIL &&
-	     (wire_next_search(rest, &trailer.search) != QR_OK ||
-	      wire_next_campaign(rest, &trailer.campaign) != QR_OK))) {
-		error = QR_MALFORMED;
-	} else if (message->type == WIRE_WAIT) {
-		error = dp_wait_request(core, message, from);
-	} else if (message->type == WIRE_PING) {
-		uint16_t serial;
-
-		error = wire_get_ping(message, &serial);
-		if (error == QR_OK)
-			dp_receipts_note(core, serial, true, from);
-	} else if (is_for_node) {
-		if (dp_callers_permit(core, &from, message, NULL))
-			error = receive_node_request(core, message, from);
-	} else if (group == NULL) {
+	if (group == NULL) {
 		dp_core_drop(core, WIRE_DROP_UNKNOWN_GROUP);
-		error = decline_absent(core, NULL, message, from);
-	} else if (!is_permitted(core, group, message, &trailer, &from)) {
-		error = dp_reply_decline(core, message, QR_DENIED, from);
-	} else if (dp_partition_is_closed(group->partition) && message->type != WIRE_MEMBERS) {
-		error = decline_absent(core, group, message, from);
+		decline_absent(core, NULL, request, from);
+	} else if (!dp_callers_permit(
+			   core, &from,
+			   type == request->type
+				   ? request
+				   : &(struct dp_client_request){.type = type,
+								 .group = request->group},
+			   group->config.name)) {
+		dp_reply_decline(core, request, QR_DENIED, from);
+	} else if (request->is_outdated) {
+		dp_reply_decline(core, request, QR_VERSION, from);
+	} else if (dp_partition_is_closed(group->partition) && request->type != WIRE_MEMBERS) {
+		decline_absent(core, group, request, from);
 	} else {
-		error = receive_group_request(core, group, message, &trailer, from);
+		serve_group_request(core, group, request, from);
 	}
-	if (error != QR_OK)
-		dp_core_drop(core, WIRE_DROP_MALFORMED);
+}
+
+/** `rest` is the part of the datagram after `message`. Errors: QR_MALFORMED. */
+static enum qr_error receive_from_client(struct dp_core *core, const struct wire_message *message,
+					 struct qr_reader *rest, struct dp_address from)
+{
+	struct dp_client_request request;
+
+	if (dp_request_decode(message, rest, &request) != QR_OK ||
+	    (request.type == WIRE_STATUS && dp_level_confirm(core, rest, &from) != QR_OK))
+		return QR_MALFORMED;
+	if (request.type == WIRE_WAIT)
+		return dp_wait_request(core, message, from);
+	if (request.type == WIRE_PING) {
+		dp_receipts_note(core, request.serial, true, from);
+	} else if (request.type != WIRE_DESCRIBE && request.type != WIRE_STATUS &&
+		   request.type != WIRE_UNDECIDED && request.type != WIRE_PATH) {
+		receive_group_request(core, &request, from);
+	} else if (dp_callers_permit(core, &from, &request, NULL)) {
+		if (request.type == WIRE_PATH)
+			return dp_paths_request(core, message, from);
+		serve_node_request(core, &request, from);
+	}
+	return QR_OK;
 }
 
 /** Replicas compare their logs. Such a datagram holds nothing else. */
@@ -408,8 +319,8 @@ void dp_core_receive(struct dp_core *core, struct qr_span datagram, struct dp_ad
 			dp_core_drop(core, WIRE_DROP_NOT_PEER);
 		} else if (peer != NULL) {
 			receive_from_peer(core, peer, &message);
-		} else {
-			receive_from_client(core, &message, &messages, from);
+		} else if (receive_from_client(core, &message, &messages, from) != QR_OK) {
+			dp_core_drop(core, WIRE_DROP_MALFORMED);
 		}
 	}
 	if (error != QR_AGAIN)

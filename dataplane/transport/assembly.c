@@ -104,16 +104,6 @@ bool dp_assembly_is_empty(const struct dp_assembly *assembly)
 	return assembly->high < assembly->next;
 }
 
-qr_term dp_assembly_term(const struct dp_assembly *assembly)
-{
-	return assembly->term;
-}
-
-qr_index dp_assembly_next(const struct dp_assembly *assembly)
-{
-	return assembly->next;
-}
-
 /* ---- adding ---- */
 
 static bool is_possible(const struct wire_fragment *fragment)

@@ -31,9 +31,6 @@ void dp_assembly_reset(struct dp_assembly *assembly, qr_term term, qr_index next
 
 /** Nothing is known of any entry that is not accepted. */
 bool dp_assembly_is_empty(const struct dp_assembly *assembly);
-/** The leader's term and the entry that is to become whole next. */
-qr_term dp_assembly_term(const struct dp_assembly *assembly);
-qr_index dp_assembly_next(const struct dp_assembly *assembly);
 
 /**
  * Account for a fragment. On QR_OK the caller must place its bytes: so it checks first that the

@@ -349,9 +349,8 @@ struct store_log_counters {
 	uint64_t writes; /* to segments */
 	uint64_t write_blocks;
 	uint64_t write_entries; /* / writes: how well group commit merges */
-	uint64_t slot_writes;
-	uint64_t wipes;	   /* suffixes that were cut off after they had been written */
-	uint64_t segments; /* prepared */
+	uint64_t wipes;		/* suffixes that were cut off after they had been written */
+	uint64_t segments;	/* prepared */
 	uint64_t snapshots;
 	uint64_t repairs; /* entries that were written again */
 	uint64_t dropped; /* segments that were given up: removed, or used again */

@@ -185,7 +185,6 @@ void store_slots_complete(struct store_log *log, enum qr_error result)
 		store_log_poison(log);
 		return;
 	}
-	log->counters.slot_writes++;
 	if (slots->inflight_mirror)
 		return;
 	slots->durable_generation = slots->written_generation;

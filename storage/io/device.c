@@ -77,5 +77,4 @@ void store_device_probe(const char *path, struct store_device *ret_device)
 		ret_device->volatile_cache = strcmp(text, "write back") == 0;
 	ret_device->fua = read_number(folder, "queue/fua") != 0;
 	ret_device->rotational = read_number(folder, "queue/rotational") != 0;
-	ret_device->logical_block_bytes = (uint32_t)read_number(folder, "queue/logical_block_size");
 }

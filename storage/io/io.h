@@ -286,7 +286,6 @@ struct store_device {
 	bool volatile_cache;
 	bool fua;
 	bool rotational;
-	uint32_t logical_block_bytes;
 };
 
 /** Read from sysfs what is under a path; unknown fields stay 0. */

@@ -285,9 +285,9 @@ void dp_wait_pump(struct dp_core *core);
 /** Queue a reply for the caller to fill in. NULL: the queue is full, and the client retries. */
 struct dp_reply *dp_reply_post(struct dp_core *core, enum dp_reply_kind kind, qr_group group,
 			       struct dp_address to);
-/** Answer a request for a group with only a status. Errors: those of decoding the message. */
-QR_MUST_USE enum qr_error dp_reply_decline(struct dp_core *core, const struct wire_message *message,
-					   enum qr_error status, struct dp_address to);
+/** Answer a request for a group with only a status. */
+void dp_reply_decline(struct dp_core *core, const struct dp_client_request *request,
+		      enum qr_error status, struct dp_address to);
 
 /* ---- reply.c ---- */
 

@@ -101,7 +101,7 @@ static struct dp_group *find_waitable(struct dp_core *core, const struct wire_wa
 {
 	const qr_group number = wait->groups[item].group;
 	const qr_offset offset = wait->groups[item].offset;
-	const struct wire_message read = {.type = WIRE_READ, .group = number};
+	const struct dp_client_request read = {.type = WIRE_READ, .group = number};
 	struct dp_group *group = dp_core_find_group(core, number);
 
 	if (group == NULL || !dp_callers_permit(core, from, &read, group->config.name))

@@ -2,9 +2,6 @@
  * Each node adopts the highest level that any peer has, so the level reaches nodes that join, lose
  * their disks, or miss the confirmation. Only core 0 talks to peers.
  *
- * A node tells a peer at growing intervals, which start again when the peer restarts, or when
- * either level changes or differs.
- *
  * A peer that is older than the previous release is *outdated*. It would break rules that it does
  * not know, so the groups ignore it as if it were down.
  *
@@ -53,7 +50,6 @@ void dp_level_hear(struct dp_peer *peer, struct qr_message *message)
 
 void dp_level_forget(struct dp_core *core, struct dp_peer *peer)
 {
-	core->levels.turns[peer->config.node] = 0;
 	core->levels.empty &= ~qr_nodes_of(peer->config.node);
 	peer->is_outdated = false;
 }
@@ -73,18 +69,9 @@ static bool takes_part(const struct dp_core *core)
 
 void dp_level_tell(struct dp_core *core, const struct dp_peer *peer)
 {
-	struct dp_levels *levels = &core->levels;
 	struct qr_writer writer;
-	struct dp_tx *tx;
-	uint32_t turn;
+	struct dp_tx *tx = takes_part(core) ? dp_send_begin_peer(core, peer, &writer) : NULL;
 
-	if (!takes_part(core))
-		return;
-	if (levels->announced != core->published->level.confirmed)
-		memset(levels->turns, 0, sizeof(levels->turns));
-	levels->announced = core->published->level.confirmed;
-	turn = levels->turns[peer->config.node]++;
-	tx = (turn & (turn - 1)) == 0 ? dp_send_begin_peer(core, peer, &writer) : NULL;
 	if (tx == NULL)
 		return;
 	wire_put_level(&writer, &core->published->level);
@@ -113,8 +100,6 @@ bool dp_level_receive(struct dp_core *core, const struct dp_peer *peer,
 		return false;
 	if (!takes_part(core))
 		return true;
-	if (told.confirmed < core->published->level.confirmed)
-		core->levels.turns[peer->config.node] = 0;
 	if (told.confirmed == WIRE_LEVEL_UNKNOWN)
 		core->levels.empty |= qr_nodes_of(peer->config.node);
 	learn(core, told.confirmed);

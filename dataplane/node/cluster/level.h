@@ -11,10 +11,8 @@ struct dp_peer;
 struct qr_message;
 
 struct dp_levels {
-	uint8_t learned;   /* the highest level that a peer or an operator has confirmed */
-	uint8_t announced; /* the level that `turns` count for */
-	qr_nodes empty;	   /* the peers that know no level either */
-	uint32_t turns[QR_NODE_MAX + 1]; /* for each peer, since it may have needed the level */
+	uint8_t learned; /* the highest level that a peer or an operator has confirmed */
+	qr_nodes empty;	 /* the peers that know no level either */
 };
 
 /** The level that the main thread should store. Safe on any thread. */
@@ -29,7 +27,7 @@ void dp_level_hear(struct dp_peer *peer, struct qr_message *message);
 /** The node has restarted or left, so it may have another release or an empty directory. */
 void dp_level_forget(struct dp_core *core, struct dp_peer *peer);
 
-/** The peer has its turn: send it this node's level, if that is due. */
+/** The peer has its turn: send it this node's level. */
 void dp_level_tell(struct dp_core *core, const struct dp_peer *peer);
 /** Returns false if the peer's datagram is not a LEVEL message. */
 bool dp_level_receive(struct dp_core *core, const struct dp_peer *peer,

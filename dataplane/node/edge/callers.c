@@ -224,163 +224,140 @@ bool dp_callers_hold_key(const struct dp_core *core, const struct dp_address *fr
 }
 
 /** True for what a guest session sends: a transaction that only commits a group's offsets. */
-static bool is_of_guest(const struct wire_message *message)
+static bool is_of_guest(const struct dp_client_request *request)
 {
-	struct wire_session_open open;
-	struct wire_chunk chunk;
-
-	if (message->type == WIRE_SESSION_OPEN) {
-		return wire_get_session_open(message, &open) == QR_OK &&
-		       wire_session_is_guest(open.nonce);
-	}
-	return wire_get_chunk(message, &chunk) == QR_OK &&
-	       chunk.count == (chunk.kind == WIRE_CHUNK_PART);
+	if (request->type == WIRE_SESSION_OPEN)
+		return wire_session_is_guest(request->open.nonce);
+	return request->chunk.count == (request->chunk.kind == WIRE_CHUNK_PART);
 }
 
 /** steps.c also checks whose transaction it is. */
-static bool may_step(const struct seal_ticket *ticket, const struct wire_message *message,
+static bool may_step(const struct seal_ticket *ticket, const struct dp_client_request *request,
 		     unsigned rights)
 {
-	struct wire_step step;
-
 	return (rights & ~(unsigned)SEAL_GROUP) != 0 ||
-	       (ticket->monitors && wire_get_step(message, &step) == QR_OK &&
-		step.op == WIRE_STEP_LOOK);
+	       (ticket->monitors && request->step.op == WIRE_STEP_LOOK);
 }
 
 /** Listing the overdue parts postpones them, so that is for the nodes' resolvers alone. */
-static bool may_monitor(const struct seal_ticket *ticket, const struct wire_message *message)
+static bool may_monitor(const struct seal_ticket *ticket, const struct dp_client_request *request)
 {
-	struct wire_undecided request;
-
-	if (message->type == WIRE_UNDECIDED && wire_get_undecided(message, &request) == QR_OK &&
-	    request.is_overdue)
+	if (request->type == WIRE_UNDECIDED && request->undecided.is_overdue)
 		return ticket->issued == SEAL_OF_KEY;
 	return ticket->monitors;
 }
 
-static bool is_members_op(const struct wire_message *message, enum wire_members_op op)
+static bool is_members_op(const struct dp_client_request *request, enum wire_members_op op)
 {
-	struct wire_members members;
-
-	return message->type == WIRE_MEMBERS && wire_get_members(message, &members) == QR_OK &&
-	       members.op == op;
+	return request->type == WIRE_MEMBERS && request->members.op == op;
 }
 
-static bool is_metadata_query(const struct wire_message *message)
+static bool is_metadata_query(const struct dp_client_request *request)
 {
-	return message->type == WIRE_TAIL || is_members_op(message, WIRE_MEMBERS_TELL);
+	return request->type == WIRE_TAIL || is_members_op(request, WIRE_MEMBERS_TELL);
 }
 
-static bool is_archive_mark(const struct wire_message *message)
+static bool is_archive_mark(const struct dp_client_request *request)
 {
-	return is_members_op(message, WIRE_MEMBERS_MARK);
+	return is_members_op(request, WIRE_MEMBERS_MARK);
 }
 
 /** Whether the ticket allows a CURSOR or a HEARTBEAT. */
-static bool may_use_group(const struct seal_ticket *ticket, const struct wire_message *message,
+static bool may_use_group(const struct seal_ticket *ticket, const struct dp_client_request *request,
 			  const char *log)
 {
 	unsigned rights = seal_ticket_rights(ticket, log);
 	bool may_trim = (seal_ticket_rights_with_acls(ticket, log) & SEAL_ADMIN) != 0;
-	struct wire_heartbeat heartbeat = {0};
-	struct wire_cursor cursor = {0};
-	bool is_cursor = message->type == WIRE_CURSOR;
-	enum qr_error error = is_cursor ? wire_get_cursor(message, &cursor)
-					: wire_get_heartbeat(message, &heartbeat);
-	unsigned to_group = seal_ticket_rights(ticket, is_cursor ? cursor.name : heartbeat.name);
+	bool is_cursor = request->type == WIRE_CURSOR;
+	const char *name = is_cursor ? request->cursor.name : request->heartbeat.name;
+	bool writes =
+		is_cursor ? request->cursor.op >= WIRE_CURSOR_SET : request->heartbeat.member != 0;
 
-	if (wire_is_base_cursor(cursor.name))
+	if (is_cursor && wire_is_base_cursor(name))
 		return ticket->issued == SEAL_OF_KEY;
 	/* This cursor takes a partition's retention from its administrators. */
-	if (cursor.op >= WIRE_CURSOR_SET && strcmp(cursor.name, WIRE_MACHINE_CURSOR) == 0)
+	if (is_cursor && writes && strcmp(name, WIRE_MACHINE_CURSOR) == 0)
 		return may_trim && (rights & SEAL_APPEND) != 0;
-	if (cursor.name[0] == QR_NAME_OF_TRANSACTOR)
+	if (is_cursor && name[0] == QR_NAME_OF_TRANSACTOR)
 		return (rights & SEAL_APPEND) != 0;
-	if (error != QR_OK || (cursor.op < WIRE_CURSOR_SET && heartbeat.member == 0))
+	if (!writes)
 		return (rights & SEAL_READ) != 0 || ticket->monitors;
-	return (rights & SEAL_READ) != 0 && (to_group & SEAL_GROUP) != 0;
+	return (rights & SEAL_READ) != 0 && (seal_ticket_rights(ticket, name) & SEAL_GROUP) != 0;
 }
 
-/** True if the message could trim, write or fence a log, or take a coordinator's lease. */
-static bool is_for_gateways(const struct wire_message *message)
+/** True if the request could trim, write or fence a log, or take a coordinator's lease. */
+static bool is_for_gateways(const struct dp_client_request *request)
 {
-	struct wire_heartbeat heartbeat;
-
-	if (message->type == WIRE_MEMBERS)
-		return is_members_op(message, WIRE_MEMBERS_TRIM);
-	if (message->type == WIRE_HEARTBEAT)
-		return wire_get_heartbeat(message, &heartbeat) == QR_OK && heartbeat.member != 0;
-	return message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN ||
-	       message->type == WIRE_FENCE;
+	if (request->type == WIRE_MEMBERS)
+		return is_members_op(request, WIRE_MEMBERS_TRIM);
+	if (request->type == WIRE_HEARTBEAT)
+		return request->heartbeat.member != 0;
+	return request->type == WIRE_CHUNK || request->type == WIRE_SESSION_OPEN ||
+	       request->type == WIRE_FENCE;
 }
 
-/** Unlisted message types need the admin right. `ret_denial` names the missing right. */
-static bool is_permitted(const struct seal_ticket *ticket, const struct wire_message *message,
+/** Unlisted types of requests need the admin right. `ret_denial` names the missing right. */
+static bool is_permitted(const struct seal_ticket *ticket, const struct dp_client_request *request,
 			 const char *log, enum dp_denial_kind *ret_denial)
 {
 	unsigned rights = log != NULL ? seal_ticket_rights(ticket, log) : 0;
 
 	if (log == NULL) {
 		*ret_denial = DP_DENIAL_MONITOR;
-		return message->type == WIRE_DESCRIBE || may_monitor(ticket, message);
+		return request->type == WIRE_DESCRIBE || may_monitor(ticket, request);
 	}
 	*ret_denial = DP_DENIAL_APPEND;
-	if (wire_is_gateways_log(log) && ticket->issued != SEAL_OF_KEY && is_for_gateways(message))
+	if (wire_is_gateways_log(log) && ticket->issued != SEAL_OF_KEY && is_for_gateways(request))
 		return false;
-	if (message->type == WIRE_FENCE)
+	if (request->type == WIRE_FENCE)
 		return (rights & SEAL_APPEND) != 0;
-	if (message->type == WIRE_CHUNK || message->type == WIRE_SESSION_OPEN) {
+	if (request->type == WIRE_CHUNK || request->type == WIRE_SESSION_OPEN) {
 		return (rights & SEAL_APPEND) != 0 ||
-		       ((rights & SEAL_READ) != 0 && is_of_guest(message));
+		       ((rights & SEAL_READ) != 0 && is_of_guest(request));
 	}
 	*ret_denial = DP_DENIAL_READ;
-	if (message->type == WIRE_READ)
+	if (request->type == WIRE_READ)
 		return (rights & SEAL_READ) != 0;
-	if (message->type == WIRE_CURSOR || message->type == WIRE_HEARTBEAT)
-		return may_use_group(ticket, message, log);
-	if (message->type == WIRE_STEP)
-		return may_step(ticket, message, rights);
-	if (is_metadata_query(message))
+	if (request->type == WIRE_CURSOR || request->type == WIRE_HEARTBEAT)
+		return may_use_group(ticket, request, log);
+	if (request->type == WIRE_STEP)
+		return may_step(ticket, request, rights);
+	if (is_metadata_query(request))
 		return (rights & ~(unsigned)SEAL_GROUP) != 0 || ticket->monitors;
 	*ret_denial = DP_DENIAL_ADMIN;
-	if (is_archive_mark(message))
+	if (is_archive_mark(request))
 		return ticket->issued == SEAL_OF_KEY;
 	return (rights & SEAL_ADMIN) != 0;
 }
 
 /** ACLs allow plain appends, reads, trims, and consuming in the groups that they name. */
 static bool is_permitted_by_acl(const struct seal_ticket *ticket,
-				const struct wire_message *message, const char *log)
+				const struct dp_client_request *request, const char *log)
 {
 	unsigned rights = seal_ticket_rights_with_acls(ticket, log);
-	struct wire_heartbeat heartbeat;
-	struct wire_cursor cursor;
-	struct wire_chunk chunk;
 	const char *group = "";
 
-	if (message->type == WIRE_SESSION_OPEN ||
-	    (message->type == WIRE_CHUNK && wire_get_chunk(message, &chunk) == QR_OK &&
-	     chunk.kind <= WIRE_CHUNK_ATTRIBUTED))
+	if (request->type == WIRE_SESSION_OPEN ||
+	    (request->type == WIRE_CHUNK && request->chunk.kind <= WIRE_CHUNK_ATTRIBUTED))
 		return (rights & SEAL_APPEND) != 0;
-	if (message->type == WIRE_READ)
+	if (request->type == WIRE_READ)
 		return (rights & SEAL_READ) != 0;
-	if (is_metadata_query(message))
+	if (is_metadata_query(request))
 		return (rights & ~(unsigned)SEAL_GROUP) != 0;
-	if (is_members_op(message, WIRE_MEMBERS_TRIM)) /* a role's `trim` has this bit too */
+	if (is_members_op(request, WIRE_MEMBERS_TRIM)) /* a role's `trim` has this bit too */
 		return (rights & (SEAL_TRIM >> SEAL_ACL_SHIFT)) != 0;
-	if (message->type == WIRE_HEARTBEAT && wire_get_heartbeat(message, &heartbeat) == QR_OK)
-		group = heartbeat.name;
-	if (message->type == WIRE_CURSOR && wire_get_cursor(message, &cursor) == QR_OK &&
-	    (cursor.op == WIRE_CURSOR_GET || cursor.op == WIRE_CURSOR_SET))
-		group = cursor.name;
+	if (request->type == WIRE_HEARTBEAT)
+		group = request->heartbeat.name;
+	if (request->type == WIRE_CURSOR &&
+	    (request->cursor.op == WIRE_CURSOR_GET || request->cursor.op == WIRE_CURSOR_SET))
+		group = request->cursor.name;
 	return group[0] != '\0' && group[0] != QR_NAME_OF_TRANSACTOR &&
 	       !wire_is_base_cursor(group) && (rights & SEAL_READ) != 0 &&
 	       (seal_ticket_rights_with_acls(ticket, group) & SEAL_GROUP) != 0;
 }
 
 bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
-		       const struct wire_message *message, const char *log)
+		       const struct dp_client_request *request, const char *log)
 {
 	const struct seal_ticket *ticket;
 	enum dp_denial_kind denial;
@@ -388,12 +365,12 @@ bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 	if (from->channel == 0) {
 		QR_ASSERT(core->guard.security.policy.mode != SEAL_MODE_REQUIRED);
 		return core->guard.security.policy.mode == SEAL_MODE_OFF ||
-		       !is_archive_mark(message);
+		       !is_archive_mark(request);
 	}
 	ticket = &core->guard.channels[from->channel & POSITION_MASK].guest.ticket;
-	if (is_permitted(ticket, message, log, &denial) ||
-	    (log != NULL && seal_acl_may_cover(log) && is_permitted_by_acl(ticket, message, log)))
+	if (is_permitted(ticket, request, log, &denial) ||
+	    (log != NULL && seal_acl_may_cover(log) && is_permitted_by_acl(ticket, request, log)))
 		return true;
-	dp_denials_note(core, denial, from, ticket, log != NULL ? message->group : 0);
+	dp_denials_note(core, denial, from, ticket, log != NULL ? request->group : 0);
 	return false;
 }

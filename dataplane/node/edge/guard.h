@@ -8,6 +8,7 @@
 
 #include "consensus/seal/handshake.h"
 #include "dataplane/node/core.h"
+#include "dataplane/node/edge/request.h"
 #include "dataplane/transport/replay.h"
 
 #define DP_CALLER_WAYS 8u /* the associativity of the channel cache */
@@ -123,7 +124,7 @@ unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *
 bool dp_callers_hold_key(const struct dp_core *core, const struct dp_address *from);
 /** Check the client's rights, and record a denial. `log` is NULL for a request about the node. */
 QR_MUST_USE bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
-				   const struct wire_message *message, const char *log);
+				   const struct dp_client_request *request, const char *log);
 
 /* ---- denials.c: counters and the audit log ---- */
 

@@ -112,8 +112,6 @@ static void fragments_in_order_make_an_entry(void **state)
 	dp_assembly_pop(assembly);
 	assert_int_equal(report().received, 10);
 	assert_int_equal(report().received_bytes, 0);
-	assert_int_equal(dp_assembly_next(assembly), 11);
-	assert_int_equal(dp_assembly_term(assembly), TERM);
 	assert_int_equal(add(10, 0, 1000), QR_STALE);
 }
 

@@ -11,11 +11,8 @@ static void what_is_under_a_path_is_told(void **state)
 	(void)state;
 	store_device_probe("/", &device);
 	assert_true(memchr(device.name, '\0', sizeof(device.name)) != NULL);
-	print_message("# / is on '%s': volatile cache %d, fua %d, rotational %d, blocks of %u\n",
-		      device.name, device.volatile_cache, device.fua, device.rotational,
-		      device.logical_block_bytes);
-	if (device.name[0] != '\0')
-		assert_true(device.logical_block_bytes >= 512);
+	print_message("# / is on '%s': volatile cache %d, fua %d, rotational %d\n", device.name,
+		      device.volatile_cache, device.fua, device.rotational);
 }
 
 static void what_cannot_be_known_stays_zero(void **state)
