@@ -33,7 +33,7 @@ def make():
     leader = nodes.leader()
     late, other = set(nodes.nodes) - {leader}
     append(nodes, 24)
-    wait_gone(nodes, 0)  # the first trim switches the log to format 3, whose snapshots name its start
+    wait_gone(nodes, 0)
     nodes.kill(late)
     end = nodes.end()
     append(nodes, 32)

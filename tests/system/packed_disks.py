@@ -71,7 +71,7 @@ def full_disk_expires(kind):
 
 def small_disk_is_filled(kind):
   with mounted(kind, ("demo",), 3) as (nodes, disk):
-    nodes.start(flags=("--set", "storage.pack=off"))  # The switch to format 4 then lies beyond what the small disk holds.
+    nodes.start(flags=("--set", "storage.pack=off"))
     nodes.wait_healthy()
     nodes.stop(3)
     nodes.quorate("append", "demo", "--window", "1", input=lines(12000))

@@ -75,7 +75,7 @@ static enum qr_error append(const struct appending *appending, enum qr_entry_kin
 
 	QR_ASSERT(payload.size_bytes <= PAYLOAD_MAX);
 	if (restored->format >= STORE_FORMAT_HASHED)
-		entry.format = restored->format;
+		entry.format = store_format_for_kind(restored->format, kind);
 	entry.payload_hash = store_entry_hash(&entry, payload.data);
 	memcpy(block + STORE_ENTRY_HEADER_BYTES, payload.data, payload.size_bytes);
 	store_entry_encode(block, &entry);

@@ -266,6 +266,20 @@ static void a_sound_checksum_does_not_save_nonsense(void **state)
 	assert_int_equal(store_entry_decode(bytes, &entry), QR_MALFORMED);
 }
 
+static void every_kind_has_a_readable_format_in_a_log_of_the_newest(void **state)
+{
+	struct store_entry entry;
+
+	(void)state;
+	for (enum qr_entry_kind kind = QR_ENTRY_DATA; kind <= QR_ENTRY_KIND_MAX; kind++) {
+		bytes[4] = (uint8_t)store_format_for_kind(STORE_FORMAT_NEWEST, kind);
+		bytes[6] = (uint8_t)kind;
+		mend(bytes);
+		assert_int_equal(store_entry_decode(bytes, &entry), QR_OK);
+		assert_true(entry.format >= STORE_FORMAT_PACKED);
+	}
+}
+
 static void nothing_is_found_in_zeros(void **state)
 {
 	static const uint8_t zeros[STORE_ENTRY_HEADER_BYTES];
@@ -299,6 +313,8 @@ int main(void)
 		cmocka_unit_test_setup(vector_code_gives_the_same_hash, set_up),
 		cmocka_unit_test_setup(the_hash_follows_the_format, set_up),
 		cmocka_unit_test_setup(a_sound_checksum_does_not_save_nonsense, set_up),
+		cmocka_unit_test_setup(every_kind_has_a_readable_format_in_a_log_of_the_newest,
+				       set_up),
 		cmocka_unit_test_setup(nothing_is_found_in_zeros, set_up),
 		cmocka_unit_test_setup(the_digest_depends_on_every_bit_of_the_header, set_up),
 	};
