@@ -68,7 +68,9 @@ void dp_delays_round(struct dp_core *core, qr_ns late_ns)
 		qr_earlier(late_ns + delays->pending_ns, timeout_ns) / SLOWNESS_ROUNDS;
 	if (dp_delays_faster_peers(core) != 0)
 		delays->slow_until_ns = core->now_ns + SLOW_NS;
-	update_peak(core, &delays->disk, DISK_MAX_NS, elapsed_ns);
+	/* If the peak faded during each slow write, it would hardly ever grow to their duration. */
+	update_peak(core, &delays->disk, DISK_MAX_NS,
+		    delays->pending_ns > delays->disk.value_ns ? 0 : elapsed_ns);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		struct dp_peer *peer = &core->peers[p];
 
