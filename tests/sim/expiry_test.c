@@ -312,13 +312,16 @@ static void full_disks_recover_when_the_records_expire(void **state)
 static void expire_on_full_disks(uint64_t seed)
 {
 	struct story *story = create(seed);
+	qr_node leader;
 
 	story->plan.reserve_blocks = 64;
 	story->plan.retention_ns = 2 * KEPT_NS;
 	story_start(story);
 	story_run_acked(story, 40);
 	story_fill_disks(story, 1u << 1 | 1u << 2 | 1u << 3);
-	STORY_AWAIT(story, store_log_condition(story_group(story, 1)->log) == QR_NO_SPACE);
+	leader = story_leader(story); /* It stops appending before the last replica is full. */
+	STORY_AWAIT(story,
+		    dp_room_is_full(story->world.nodes[leader].core, story_group(story, leader)));
 	story->world.quiet = true;
 	for (unsigned round = 0; round < READY_BLOCKS; round++) {
 		restart(story, story_leader(story));

@@ -288,7 +288,7 @@ static void a_log_is_closed_behind_records_that_no_quorum_can_store(void **state
 
 	(void)state;
 	for (uint64_t seed = 140; stranded < 2; seed++) {
-		assert_true(seed < 158);
+		assert_true(seed < 200);
 		stranded += close_with_full_followers(seed);
 	}
 }

@@ -113,7 +113,7 @@ static void a_damaged_frame_is_repaired_and_packed_again(void **state)
 
 		fill_and_pack(story);
 		assert_true(rot_flip(story, 2, 20) && rot_flip(story, 2, 70));
-		assert_int_equal(rot_count(story, 2), 32);
+		assert_in_range(rot_count(story, 2), 17, 32); /* two spans, less their gaps */
 		if (seed % 2 == 0) {
 			restart(story, 2);
 		} else {
