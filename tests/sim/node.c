@@ -177,6 +177,7 @@ void sim_node_start(struct sim_world *world, qr_node id)
 		sim_heard_forget(&node->heard[peer]);
 	node->up = true;
 	node->published = (struct dp_published){.roster = &node->roster,
+						.level.confirmed = world->plan->level,
 						.nodes = node->published.nodes,
 						.proven = node->keeper.proven};
 	if (world->plan->asks_scrub) {

@@ -202,7 +202,8 @@ struct sim_plan {
 	uint32_t key_count;
 	uint32_t tombstone_percent;
 	uint32_t trim_percent; /* of rounds, at whose start an operator trims the log */
-	qr_ns step_at_ns;      /* all wall clocks step 30 days ahead; 0: never */
+	uint8_t level;	  /* that nodes start with; an early one makes leaders write old formats */
+	qr_ns step_at_ns; /* all wall clocks step 30 days ahead; 0: never */
 	qr_ns step_back_at_ns;
 
 	bool closes_logs; /* a deletion closes the log first, and clients may ask a stale node */

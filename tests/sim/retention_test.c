@@ -154,17 +154,18 @@ static void a_follower_catches_up_across_the_switch_to_hashes(void **state)
 	(void)state;
 	story->plan.retention_blocks = 6 * story->plan.geometry.segment_blocks;
 	story->plan.retention_hold_ns = STORY_MS;
+	story->plan.level = WIRE_LEVEL_0_1_0;
 	story_begin(story);
 	leader = story_leader(story);
 	away = story_next(story, leader, 1);
-	story->world.nodes[leader].core->config.erase_expired = true; /* closes the gate */
 	run_until_gone(story, log_of(story)->record_count);
 	run_until_gone(story, log_of(story)->record_count);
 	assert_int_equal(kept_of(story, 1) + kept_of(story, 2) + kept_of(story, 3), 0);
 	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = away},
 			  STORY_FOR_EVER);
 	story_run_acked(story, 10);
-	story->world.nodes[leader].core->config.erase_expired = false;
+	for (qr_node node = 1; node <= 3; node++)
+		story->world.nodes[node].published.level.confirmed = WIRE_LEVEL_NEWEST;
 	STORY_AWAIT(story, kept_of(story, leader) > 0);
 	assert_int_equal(story_group(story, away)->log->hashed_from, 0);
 	story_heal(story, cut);

@@ -23,8 +23,9 @@ enum store_format dp_level_format(const struct dp_core *core)
 {
 	uint8_t level = core->published != NULL ? core->published->level.confirmed : 0;
 
-	return store_format_for_kind(wire_level_row(qr_later(level, WIRE_LEVEL_OLDEST))->log_format,
-				     QR_ENTRY_NOOP);
+	if (level == WIRE_LEVEL_UNKNOWN)
+		level = WIRE_LEVEL_OLDEST;
+	return store_format_for_kind(wire_level_row(level)->log_format, QR_ENTRY_NOOP);
 }
 
 static bool is_heartbeat(const struct qr_message *message)
@@ -56,7 +57,9 @@ void dp_level_forget(struct dp_core *core, struct dp_peer *peer)
 
 static void learn(struct dp_core *core, uint8_t level)
 {
-	level = (uint8_t)qr_earlier(level, WIRE_LEVEL_NEWEST);
+	if (level == WIRE_LEVEL_UNKNOWN)
+		return;
+	level = (uint8_t)qr_later(qr_earlier(level, WIRE_LEVEL_NEWEST), WIRE_LEVEL_OLDEST);
 	if (level > core->levels.learned)
 		__atomic_store_n(&core->levels.learned, level, __ATOMIC_RELAXED);
 }

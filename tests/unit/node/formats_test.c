@@ -81,6 +81,18 @@ static uint8_t slot_version(uint8_t which)
 	return rig->disks[which].slots[4];
 }
 
+/* A cluster of 0.5.0 that has not confirmed its own upgrade names an earlier level. */
+static void a_node_learns_no_level_below_the_previous_release(void **state)
+{
+	struct qr_writer writer = begin();
+
+	(void)state;
+	rig->published.level.newest = WIRE_LEVEL_NEWEST;
+	wire_put_level(&writer, &(struct wire_level){1, WIRE_LEVEL_OLDEST, 0});
+	rig_send(rig, 3, &writer);
+	assert_int_equal(dp_core_learned_level(rig->core), WIRE_LEVEL_OLDEST);
+}
+
 /* Release 0.5.0 knows format 5 only for data entries, and would restore others in it. */
 static void a_log_has_format_4_from_its_first_entry(void **state)
 {
@@ -281,6 +293,7 @@ int main(void)
 		STORY(a_log_has_format_4_from_its_first_entry),
 		STORY(an_outdated_peer_is_ignored_until_it_restarts),
 		STORY(an_outdated_client_gets_times_but_no_records),
+		STORY(a_node_learns_no_level_below_the_previous_release),
 		STORY(only_a_holder_of_the_key_confirms_an_upgrade),
 		STORY(a_log_is_closed_once_its_close_entry_is_committed),
 		STORY(a_closed_log_answers_a_repeated_trim),
