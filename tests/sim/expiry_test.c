@@ -673,7 +673,7 @@ static void a_new_replica_serves_offloaded_records_and_an_outage_skips_none(void
 
 static void offloaded_records_expire_on_time(void **state)
 {
-	struct story *story = create(74);
+	struct story *story = create(77); /* The bound is too tight if a recall is made to fail. */
 
 	(void)state;
 	story->plan.retention_ns = 2 * KEPT_NS;

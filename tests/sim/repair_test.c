@@ -391,7 +391,7 @@ static void damage_in_what_lost_is_not_waited_for(void **state)
 		story->plan.client_count = 4;
 		story->plan.appends_per_second = 8000;
 		story_begin(story);
-		story_run_acked(story, 400);
+		story_run_acked(story, 800);
 		old = story_leader(story);
 		log = story_group(story, old)->log;
 		split = story_fault(
