@@ -19,6 +19,7 @@ unit_tests += {
   'cli/proof': {'deps': [ctl_cli_dep]},
   'cli/redact': {'deps': [ctl_cli_dep]},
   'cli/redirect': {'deps': [ctl_cli_dep]},
+  'cli/request': {'deps': [ctl_cli_dep]},
   'cli/rows': {'deps': [ctl_cli_dep]},
   'cli/scrub_state': {'deps': [ctl_cli_dep]},
   'cli/top_view': {'deps': [ctl_cli_dep]},
