@@ -75,24 +75,18 @@ static bool may_wait(qr_ns until)
 	return ctl_clock_now() < until && !ctl_interrupt_wait_until(ctl_clock_now() + LOOK_AGAIN);
 }
 
-/* The daemon refuses while its picture of the nodes is older than their state. */
-static enum ctl_exit set_mode(struct ctl_options *options, enum seal_mode mode, qr_ns until)
+static enum ctl_exit reach(struct ctl_arguments *arguments, enum seal_mode mode, enum seal_mode now)
 {
-	json_t *body = json_pack("{s:s}", "mode", seal_mode_name(mode));
-	const struct ctl_api_request request = {
-		.method = "PUT", .body = body, .conflict_until = until};
-	enum ctl_exit result = ctl_api_call(options, &request, NULL, "/v1/security");
-
-	json_decref(body);
-	return result;
-}
-
-static enum ctl_exit reach(struct ctl_options *options, enum seal_mode mode, enum seal_mode now)
-{
+	struct ctl_options *options = arguments->options;
 	qr_ns until = ctl_clock_now() + ctl_options_timeout(options, PATIENCE);
-	enum ctl_exit result = now < mode ? set_mode(options, mode, until) : CTL_EXIT_OK;
+	/* The daemon refuses while its picture of the nodes is older than their state. */
+	const struct ctl_api_request request = {.conflict_until = until};
+	enum ctl_exit result = CTL_EXIT_OK;
 	qr_nodes below = 0;
 
+	ctl_request_set(&arguments->body, "mode", json_string(seal_mode_name(mode)));
+	if (now < mode)
+		result = ctl_request_send(arguments, &ctl_action_set_security, &request, NULL);
 	while (result == CTL_EXIT_OK) {
 		json_t *security;
 
@@ -220,10 +214,10 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 			ctl_complain("then run the same command again");
 	}
 	if (result == CTL_EXIT_OK)
-		result = reach(options, SEAL_MODE_BOTH, mode);
+		result = reach(arguments, SEAL_MODE_BOTH, mode);
 	goal = goal > mode ? goal : mode;
 	if (result == CTL_EXIT_OK && goal == SEAL_MODE_REQUIRED)
-		result = reach(options, goal, mode);
+		result = reach(arguments, goal, mode);
 	if (result == CTL_EXIT_OK)
 		result = list_access(options, goal);
 	if (result == CTL_EXIT_OK && goal == SEAL_MODE_REQUIRED)
