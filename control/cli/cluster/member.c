@@ -2,7 +2,7 @@
  * `quorate member list|add|promote|remove|replace|transfer`: reading the line, and whom to talk to.
  */
 #include "control/cli/cluster/member.h"
-#include "control/cli/command.h"
+#include "control/cli/request.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
 #include "control/shared/membership/plan.h"
@@ -220,35 +220,38 @@ static const struct ctl_usage_item old_and_new[] = {
 static const struct ctl_usage_item leader[] = {
 	{NULL, 0, "[NODE]", NULL, CTL_AT_OWN(change.leader), ctl_usage_node}, {0}};
 
-#define CHANGE                                                                                     \
-	ctl_takes_partition, ctl_takes_log, ctl_takes_dry_run, ctl_takes_yes, ctl_takes_no_wait
+#define CHANGE ctl_takes_partition, ctl_takes_log, ctl_takes_yes, ctl_takes_no_wait
 
 const struct ctl_verb ctl_member_list = {.doc = list_doc,
 					 .items = {ctl_takes_partition, any_log},
 					 .run = list,
 					 .lists = true,
 					 .watches = true};
-const struct ctl_verb ctl_member_add = {.doc = add_doc,
-					.items = {CHANGE, nodes, force, kept_up, learner},
-					.check = check,
-					.run = change,
-					CTL_OWNS()};
+const struct ctl_verb ctl_member_add = {
+	.doc = add_doc,
+	.items = {CHANGE, ctl_takes_dry_run, nodes, force, kept_up, learner},
+	.check = check,
+	.run = change,
+	CTL_OWNS()};
 const struct ctl_verb ctl_member_promote = {.doc = promote_doc,
-					    .items = {CHANGE, nodes, force},
+					    .items = {CHANGE, ctl_takes_dry_run, nodes, force},
 					    .check = check,
 					    .run = change,
 					    CTL_OWNS()};
+/* Only these two name the action, which marks them as destructive and gives them --dry-run. */
 const struct ctl_verb ctl_member_remove = {.doc = remove_doc,
 					   .items = {CHANGE, nodes, force},
 					   .check = check,
 					   .run = change,
-					   .destroys = true,
+					   .action = &ctl_action_change_members,
 					   CTL_OWNS()};
 const struct ctl_verb ctl_member_replace = {.doc = replace_doc,
 					    .items = {CHANGE, old_and_new, force, kept_up},
 					    .check = check,
 					    .run = change,
-					    .destroys = true,
+					    .action = &ctl_action_change_members,
 					    CTL_OWNS()};
-const struct ctl_verb ctl_member_transfer = {
-	.doc = transfer_doc, .items = {CHANGE, leader}, .run = change, CTL_OWNS()};
+const struct ctl_verb ctl_member_transfer = {.doc = transfer_doc,
+					     .items = {CHANGE, ctl_takes_dry_run, leader},
+					     .run = change,
+					     CTL_OWNS()};

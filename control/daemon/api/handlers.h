@@ -94,11 +94,11 @@ ctl_api_handler ctl_api_get_description;
 ctl_api_handler ctl_api_get_file;
 
 /* What the other handlers take and answer with. */
-extern const struct ctl_resource ctl_api_audit, ctl_api_change, ctl_api_deleted_log,
-	ctl_api_description, ctl_api_drain, ctl_api_events, ctl_api_groups, ctl_api_log,
-	ctl_api_logs, ctl_api_members, ctl_api_node, ctl_api_node_config, ctl_api_node_number,
-	ctl_api_nodes, ctl_api_operation, ctl_api_operations, ctl_api_placement,
-	ctl_api_removed_node, ctl_api_resumed, ctl_api_security, ctl_api_status, ctl_api_whoami;
+extern const struct ctl_resource ctl_api_audit, ctl_api_deleted_log, ctl_api_description,
+	ctl_api_drain, ctl_api_events, ctl_api_groups, ctl_api_log, ctl_api_logs, ctl_api_members,
+	ctl_api_node, ctl_api_node_config, ctl_api_node_number, ctl_api_nodes, ctl_api_operation,
+	ctl_api_operations, ctl_api_placement, ctl_api_removed_node, ctl_api_resumed,
+	ctl_api_security, ctl_api_status, ctl_api_whoami;
 /** A base of offloaded records might fill the disks. Returns false after answering so. */
 bool ctl_api_may_compact(const struct ctl_http_call *call, const char *log);
 

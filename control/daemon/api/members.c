@@ -76,33 +76,6 @@ void ctl_api_get_members(const struct ctl_http_call *call)
 
 /* ---- changing ---- */
 
-/* The state judges the rest. */
-#define LATER(k, n, text, ...)                                                                     \
-	{                                                                                          \
-		.name = (n), .kind = CTL_FIELD_##k, .about = (text), .unread = true, ##__VA_ARGS__ \
-	}
-static const struct ctl_field change_fields[] = {
-	{.name = "verb",
-	 .kind = CTL_FIELD_TEXT,
-	 .needed = true,
-	 .words = ctl_change_verbs,
-	 .about = "add: as learners, voters once they have kept up. promote: at once. replace: "
-		  "'old' leaves when the new one is filled. transfer: leadership"},
-	LATER(NODES, "nodes",
-	      "Also as a text, such as \"1-3\". The nodes to change. transfer: the new leader; "
-	      "without it, any other voter",
-	      .typed = CTL_API_TYPED_NODES),
-	LATER(NODE, "old", "replace: the voter that leaves"),
-	LATER(WHOLE, "partition", "Null, or without it: all", .none = true),
-	LATER(FLAG, "learner", "add: they stay learners"),
-	LATER(REAL, "kept_up_s", "How long a node keeps up before it votes; default 3"),
-	LATER(NODES, "force",
-	      "Repeat all of 'nodes' (replace: or 'old') to force the change even if they are "
-	      "unreachable or lack room; other numbers force nothing. The risk is in the plan"),
-	{0}};
-const struct ctl_resource ctl_api_change = {
-	.name = "MemberChange", .fields = change_fields, .is_body = true};
-
 static const struct ctl_field nodes_field = {
 	.name = "nodes", .kind = CTL_FIELD_NODES, .size_bytes = sizeof(qr_nodes)};
 

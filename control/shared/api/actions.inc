@@ -24,6 +24,7 @@ ROW(delete_log, DELETE, "/v1/logs/{log}", NULL, "confirm force? unchecked? dry_r
 		FLAG("unchecked", "with --force: even if other logs have no leader; their undecided transactions with this log then wait for your verdict")))
 ROW(trim_log, POST, "/v1/logs/{log}/trim", &ctl_api_trim, "confirm dry_run?", "trimLog", "Delete the records before an offset or a time, for good", .destroys = true)
 ROW(restore_log, POST, "/v1/logs/{log}/restore", &ctl_api_restore, "dry_run?", "restoreLog", "Bring a deleted log, or an earlier state of a log, back from the archive")
+ROW(change_members, POST, "/v1/logs/{log}/members", &ctl_api_change, "dry_run? fresh?", "changeMembers", "Change the members or the leader of a log", .destroys = true)
 ROW(get_operation, GET, "/v1/operations/{operation}", NULL, "fresh? wait", "getOperation", "An operation")
 ROW(cancel_operation, DELETE, "/v1/operations/{operation}", NULL, "dry_run?", "cancelOperation", "Ask an operation to stop, at the next safe point")
 ROW(set_security, PUT, "/v1/security", &ctl_api_mode, "dry_run?", "setSecurity", "Raise the mode", .destroys = true)

@@ -1,5 +1,6 @@
 /* The members of requests, each with the option that sets it on a command line. */
 #include "control/shared/api/bodies.h"
+#include "control/shared/base/change.h"
 #include "control/shared/base/limits.h"
 #include "control/shared/cluster/status_json.h"
 #include "control/shared/registry/instance.h"
@@ -153,6 +154,33 @@ const struct ctl_resource ctl_api_restore = {
 			.about = "Leave out the limits of age and size that the log had",
 			CTL_OPTION("no-retention")),
 		{0}}};
+
+/* Only the verb is read into a struct. The control state checks the other members. */
+#define LATER(k, n, text, ...)                                                                     \
+	{                                                                                          \
+		.name = (n), .kind = CTL_FIELD_##k, .about = (text), .unread = true, ##__VA_ARGS__ \
+	}
+static const struct ctl_field change_fields[] = {
+	{.name = "verb",
+	 .kind = CTL_FIELD_TEXT,
+	 .needed = true,
+	 .words = ctl_change_verbs,
+	 .about = "add: as learners, voters once they have kept up. promote: at once. replace: "
+		  "'old' leaves when the new one is filled. transfer: leadership"},
+	LATER(NODES, "nodes",
+	      "Also as a text, such as \"1-3\". The nodes to change. transfer: the new leader; "
+	      "without it, any other voter",
+	      .typed = CTL_API_TYPED_NODES),
+	LATER(NODE, "old", "replace: the voter that leaves"),
+	LATER(WHOLE, "partition", "Null, or without it: all", .none = true),
+	LATER(FLAG, "learner", "add: they stay learners"),
+	LATER(REAL, "kept_up_s", "How long a node keeps up before it votes; default 3"),
+	LATER(NODES, "force",
+	      "Repeat all of 'nodes' (replace: or 'old') to force the change even if they are "
+	      "unreachable or lack room; other numbers force nothing. The risk is in the plan"),
+	{0}};
+const struct ctl_resource ctl_api_change = {
+	.name = "MemberChange", .fields = change_fields, .is_body = true};
 
 #define DURATION .unit = CTL_UNIT_MS, .what = "a duration: give one such as 30s or 7d"
 #define ARCHIVE(kind, name, ...)                                                                   \

@@ -73,7 +73,7 @@ struct ctl_revocation_request {
 
 extern const struct ctl_resource ctl_api_addresses, ctl_api_balance, ctl_api_rebalance,
 	ctl_api_autopilot_change, ctl_api_log_change, ctl_api_new_log, ctl_api_trim,
-	ctl_api_restore, ctl_api_archive_settings, ctl_api_mode, ctl_api_new_token,
+	ctl_api_restore, ctl_api_change, ctl_api_archive_settings, ctl_api_mode, ctl_api_new_token,
 	ctl_api_revocation, ctl_api_registration, ctl_api_new_user, ctl_api_user_patch,
 	ctl_api_new_client, ctl_api_client_patch, ctl_api_new_role, ctl_api_role_patch,
 	ctl_api_new_issuer, ctl_api_issuer_patch, ctl_api_quota_patch;

@@ -19,7 +19,8 @@ struct ctl_action {
 	const char *id; /* in /openapi.json and in the audit log */
 	const char *summary;
 	const struct ctl_field *parameters; /* those of `query` that are options of its command */
-	bool destroys; /* what does not come back by itself: records, a member */
+	/* Some request to it destroys records, a member, offsets, an identity or a service. */
+	bool destroys;
 };
 
 /** The members of a description. Optional members may follow `title`, by name. */
