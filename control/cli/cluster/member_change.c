@@ -9,6 +9,7 @@
  */
 #include "control/cli/cluster/member.h"
 #include "control/cli/cluster/operation.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/progress.h"
@@ -335,16 +336,14 @@ static void print_outcome(struct command *command, const json_t *operation, bool
 static bool submit(struct command *command, enum ctl_exit *ret_result)
 {
 	const struct ctl_arguments *arguments = command->arguments;
-	json_t *body = body_of(&command->order.change);
-	const struct ctl_api_request request = {.method = "POST",
-						.body = body,
-						.timeout = command->order.opens ? 0 : OFFER_TIMEOUT,
+	const struct ctl_api_request request = {.timeout = command->order.opens ? 0 : OFFER_TIMEOUT,
 						.quiet = !command->order.opens};
+	struct ctl_arguments filled = *arguments;
 	json_t *operation;
 
-	*ret_result = ctl_api_call(arguments->options, &request, &operation, "/v1/logs/%s/members",
-				   ctl_api_quote(command->order.log).text);
-	json_decref(body);
+	filled.body = body_of(&command->order.change);
+	*ret_result = ctl_request_send(&filled, &ctl_action_change_members, &request, &operation);
+	json_decref(filled.body);
 	if (*ret_result != CTL_EXIT_OK)
 		return *ret_result != CTL_EXIT_UNHEALTHY;
 	if (arguments->options->json) {
