@@ -221,8 +221,8 @@ QUORATE_CONFIG=good.ini expect 'by the environment' 1 "cluster 'a' chosen by QUO
 QUORATE_CONTEXT=far expect 'by a context of the environment' 3 "'f' chosen by QUORATE_CONTEXT=far" status --timeout 0.2
 expect 'what destroys says where, before it does' 1 "this changes cluster 'c' chosen by the context 'prod' in use" \
 	log delete orders --yes --timeout 0.2
-expect 'so does the removal of a member' 1 "this changes cluster 'c'" member remove orders 2 --timeout 0.2
-expect 'and its replacement' 1 "this changes cluster 'c'" member replace orders 2 3 --timeout 0.2
+expect 'so does the removal of a member' 3 "this changes cluster 'c'" member remove orders 2 --timeout 0.2
+expect 'and its replacement' 3 "this changes cluster 'c'" member replace orders 2 3 --timeout 0.2
 expect 'what only looks does not' 0 "b  " --context lab log list --timeout 0.2
 "$quorate" context use far >/dev/null
 expect 'the daemon of a context in use' 1 'answers at http://127.0.0.1:9' events
