@@ -31,10 +31,10 @@ bool ctl_api_catch_up(const struct ctl_http_call *call);
 /** Of a list of things with a member `log`, those that the caller may see. Takes it over. */
 json_t *ctl_api_visible(const struct ctl_http_call *call, enum ctl_http_rule rule, json_t *list);
 
-/** A refusal as the state and the changes of members word them: "cause: next step". */
-void ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char *code,
+/** A refusal as the state and the changes of members word them: "cause: next step". Returns false. */
+bool ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char *code,
 		    const char *text);
-void ctl_api_no_log(struct ctl_http_answer *answer, const char *name);
+bool ctl_api_no_log(struct ctl_http_answer *answer, const char *name);
 /** The number that stands for {...} in the path. False: it is none; in the answer. */
 bool ctl_api_number(const struct ctl_http_call *call, const char *what, uint64_t max,
 		    uint64_t *ret_number);
@@ -98,8 +98,11 @@ FILE *ctl_api_text_open(char **ret_text, size_t *ret_size_bytes);
 /** Sets the two outputs; the text is for free(). Ends the daemon if memory ran out. */
 void ctl_api_text_close(FILE *out);
 
-/** Answer 202 with the operation that a command has begun, and its Location. */
-void ctl_api_began(const struct ctl_http_call *call, uint64_t operation);
+/**
+ * ctl_api_command for a record that begins an operation; answers 202 with that operation. Returns
+ * true only for an accepted dry run, which the caller answers with its plan.
+ */
+bool ctl_api_begin(const struct ctl_http_call *call, const char *type, json_t *args);
 
 /* ---- nodes.c, node_changes.c ---- */
 

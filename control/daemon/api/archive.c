@@ -29,9 +29,8 @@ static bool check_url(const struct ctl_http_call *call, const char *url)
 {
 	if (url[0] != '\0' && strlen(url) < CTL_ARCHIVE_URL_BYTES && ctl_json_is_clean(url))
 		return true;
-	ctl_api_refuse(call->answer, 400, "bad-argument",
-		       "the URL is empty, too long, or has control characters: correct it");
-	return false;
+	return ctl_api_refuse(call->answer, 400, "bad-argument",
+			      "the URL is empty, too long, or has control characters: correct it");
 }
 
 static bool seal_key(const struct ctl_http_call *call, const char *key, json_t *args)
@@ -41,9 +40,8 @@ static bool seal_key(const struct ctl_http_call *call, const char *key, json_t *
 
 	if (strlen(key) != KEY_DIGITS ||
 	    seal_keyring_read(seal_text(key), &ring, &(uint32_t){0}) != QR_OK) {
-		ctl_api_refuse(call->answer, 400, "bad-argument",
-			       "'key' is not an archive key: give 64 hexadecimal digits");
-		return false;
+		return ctl_api_refuse(call->answer, 400, "bad-argument",
+				      "'key' is not an archive key: give 64 hexadecimal digits");
 	}
 	sealed = ctl_gate_seal(call->daemon->gate, CTL_ARCHIVE_KEY_PURPOSE, key);
 	ctl_json_set(args, "key", json_string(sealed != NULL ? sealed : ""));

@@ -78,9 +78,8 @@ static bool add_row(const struct ctl_http_call *call, const struct ctl_state *st
 
 	(void)snprintf(key, sizeof(key), "%llu", (unsigned long long)group);
 	if (view == NULL || view->source == 0) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "see 'quorate status'",
-				 "no replica of a group %s answers", key);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument", "see 'quorate status'",
+					"no replica of a group %s answers", key);
 	}
 	for (uint32_t i = 0; i < picture->cluster->member_count; i++) {
 		absent &= ~qr_nodes_of(picture->cluster->members[i].endpoint.node) |
@@ -88,9 +87,9 @@ static bool add_row(const struct ctl_http_call *call, const struct ctl_state *st
 	}
 	absent &= ~view->members.configuration.voters;
 	if (absent != 0) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "see 'quorate node list'",
-				 "node %s is unknown or drained", ctl_units_nodes(absent).text);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"see 'quorate node list'", "node %s is unknown or drained",
+					ctl_units_nodes(absent).text);
 	}
 	before = json_object_get(find_pending(state, view), "before");
 	if (before == NULL) {
@@ -141,7 +140,6 @@ void ctl_api_reassign(const struct ctl_http_call *call)
 	const json_t *groups = json_object_get(call->request->body, "groups");
 	const struct ctl_picture *picture;
 	const struct ctl_state *state;
-	struct ctl_ledger_result result;
 	bool is_valid = true;
 	json_t *table;
 
@@ -156,14 +154,8 @@ void ctl_api_reassign(const struct ctl_http_call *call)
 	is_valid = is_valid && has_room(call, state, picture->cluster, groups);
 	ctl_ledger_unlock(call->daemon->ledger);
 	ctl_watch_release(call->daemon->watch, picture);
-	if (is_valid && ctl_api_command(call, "cluster.reassign",
-					json_pack("{s:O}", "groups", table), &result)) {
-		if (ctl_http_flag(call->request, "dry_run")) {
-			ctl_api_get_reassignments(call);
-		} else {
-			ctl_api_began(call, result.offset);
-		}
-		ctl_ledger_result_fini(&result);
-	}
+	if (is_valid &&
+	    ctl_api_begin(call, "cluster.reassign", json_pack("{s:O}", "groups", table)))
+		ctl_api_get_reassignments(call);
 	json_decref(table);
 }

@@ -15,10 +15,9 @@
 
 static bool refuse(const struct ctl_http_call *call, const char *name, const char *kind)
 {
-	ctl_http_problem(call->answer, 400, "bad-argument",
-			 "correct it; /openapi.json describes the body", "'%s' has to be %s", name,
-			 kind);
-	return false;
+	return ctl_http_problem(call->answer, 400, "bad-argument",
+				"correct it; /openapi.json describes the body", "'%s' has to be %s",
+				name, kind);
 }
 
 /* Whether the body has all that is needed, and nothing else. */
@@ -40,20 +39,18 @@ static bool has_members(const struct ctl_http_call *call, const struct ctl_field
 			at++;
 		if (at < count)
 			continue;
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "leave it out; /openapi.json describes the body",
-				 "'%.64s' is not known here%s%s%s", name,
-				 meant != NULL ? "; did you mean '" : "",
-				 meant != NULL ? meant : "", meant != NULL ? "'?" : "");
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"leave it out; /openapi.json describes the body",
+					"'%.64s' is not known here%s%s%s", name,
+					meant != NULL ? "; did you mean '" : "",
+					meant != NULL ? meant : "", meant != NULL ? "'?" : "");
 	}
 	for (; fields->name != NULL; fields++) {
 		if (!fields->needed || json_object_get(call->request->body, fields->name) != NULL)
 			continue;
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "add it; /openapi.json describes the body", "'%s' is missing",
-				 fields->name);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"add it; /openapi.json describes the body",
+					"'%s' is missing", fields->name);
 	}
 	return true;
 }
@@ -102,15 +99,13 @@ static bool refuse_value(const struct ctl_http_call *call, const struct ctl_fiel
 	char *kind;
 
 	if (text && field->kind == CTL_FIELD_ADDRESS) {
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "give one such as 10.0.0.4:7100 or [fd00::4]:7100",
-				 "'%s' is not an address and port", field->name);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"give one such as 10.0.0.4:7100 or [fd00::4]:7100",
+					"'%s' is not an address and port", field->name);
 	}
 	if (text && field->kind == CTL_FIELD_IP) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "correct it",
-				 "'%s' is not an IP address", field->name);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument", "correct it",
+					"'%s' is not an IP address", field->name);
 	}
 	if (field->kind == CTL_FIELD_NODES)
 		return refuse(call, field->name, "a list of nodes, such as [1, 2, 3]");

@@ -16,7 +16,7 @@
 
 /* ---- problems ---- */
 
-void ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char *code,
+bool ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char *code,
 		    const char *text)
 {
 	char *cause = ctl_heap_print("%s", text);
@@ -33,12 +33,13 @@ void ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char 
 			 next != NULL ? next : "correct the request; /openapi.json describes it",
 			 "%s", cause);
 	free(cause);
+	return false;
 }
 
-void ctl_api_no_log(struct ctl_http_answer *answer, const char *name)
+bool ctl_api_no_log(struct ctl_http_answer *answer, const char *name)
 {
-	ctl_http_problem(answer, 404, "no-such-log", "GET /v1/logs lists the logs",
-			 "there is no log '%.64s'", name);
+	return ctl_http_problem(answer, 404, "no-such-log", "GET /v1/logs lists the logs",
+				"there is no log '%.64s'", name);
 }
 
 bool ctl_api_number(const struct ctl_http_call *call, const char *what, uint64_t max,
@@ -48,9 +49,9 @@ bool ctl_api_number(const struct ctl_http_call *call, const char *what, uint64_t
 
 	if (ctl_units_parse_u64(text, max, ret_number) == QR_OK)
 		return true;
-	ctl_http_problem(call->answer, 400, "bad-number", "give its number, as the lists show it",
-			 "'%.64s' is not a valid %s number", text, what);
-	return false;
+	return ctl_http_problem(call->answer, 400, "bad-number",
+				"give its number, as the lists show it",
+				"'%.64s' is not a valid %s number", text, what);
 }
 
 bool ctl_api_query_number(const struct ctl_http_call *call, const char *name, uint64_t max,
@@ -60,10 +61,10 @@ bool ctl_api_query_number(const struct ctl_http_call *call, const char *name, ui
 
 	if (text == NULL || ctl_units_parse_u64(text, max, value) == QR_OK)
 		return true;
-	ctl_http_problem(call->answer, 400, "bad-number", "correct it, or leave it out",
-			 "'%s' in the query is '%.64s' and has to be a whole number up to %llu",
-			 name, text, (unsigned long long)max);
-	return false;
+	return ctl_http_problem(
+		call->answer, 400, "bad-number", "correct it, or leave it out",
+		"'%s' in the query is '%.64s' and has to be a whole number up to %llu", name, text,
+		(unsigned long long)max);
 }
 
 /* ---- Idempotency-Key ---- */
@@ -90,23 +91,22 @@ bool ctl_api_take_key(const struct ctl_http_call *call, struct ctl_api_key *ret_
 		return true;
 	}
 	if (strncmp(given, CTL_STATE_ID_END, strlen(CTL_STATE_ID_END)) == 0) {
-		ctl_http_problem(call->answer, 400, "bad-key",
-				 "use another one, such as a UUID, or leave the header out",
-				 "an Idempotency-Key that begins with '%s' is reserved for the "
-				 "control daemons",
-				 CTL_STATE_ID_END);
-		return false;
+		return ctl_http_problem(
+			call->answer, 400, "bad-key",
+			"use another one, such as a UUID, or leave the header out",
+			"an Idempotency-Key that begins with '%s' is reserved for the "
+			"control daemons",
+			CTL_STATE_ID_END);
 	}
 	if (ctl_envelope_is_id(given)) {
 		memcpy(ret_key->text, given, strlen(given) + 1);
 		make_id(call->request, ret_key);
 		return true;
 	}
-	ctl_http_problem(call->answer, 400, "bad-key",
-			 "use another one, such as a UUID, or leave the header out",
-			 "Idempotency-Key has to have 1 to %d printable ASCII characters",
-			 CTL_STATE_ID_MAX);
-	return false;
+	return ctl_http_problem(call->answer, 400, "bad-key",
+				"use another one, such as a UUID, or leave the header out",
+				"Idempotency-Key has to have 1 to %d printable ASCII characters",
+				CTL_STATE_ID_MAX);
 }
 
 void ctl_api_advance_key(struct ctl_api_key *key)

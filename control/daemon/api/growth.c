@@ -59,21 +59,20 @@ static bool is_invited(const struct ctl_http_call *call, const struct seal_keyri
 	const char *next = "run 'quorate node invite' on a machine of the cluster for a new one";
 
 	if (ring->count > 1) {
-		ctl_http_problem(
+		return ctl_http_problem(
 			call->answer, 400, "bad-invitation",
 			"finish 'quorate cluster key --rotate', and invite the machine again",
 			"no machine can join while the cluster's key is being rotated");
-		return false;
 	}
 	if (!ctl_invitation_verify(ring, call->request->body, ret_invitation)) {
-		ctl_http_problem(call->answer, 400, "bad-invitation", next,
-				 "the code is mistyped, is of another cluster, or is older than "
-				 "the cluster's key");
-		return false;
+		return ctl_http_problem(
+			call->answer, 400, "bad-invitation", next,
+			"the code is mistyped, is of another cluster, or is older than "
+			"the cluster's key");
 	}
 	if (ctl_invitation_expiry_s(ret_invitation) <= ctl_clock_wall_ms() / 1000) {
-		ctl_http_problem(call->answer, 400, "bad-invitation", next, "the code has expired");
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-invitation", next,
+					"the code has expired");
 	}
 	return true;
 }
@@ -107,18 +106,17 @@ static bool can_start(const struct ctl_http_call *call, const struct application
 	bool needs_card = call->daemon->config->profile != DP_PROFILE_DEV;
 
 	if (application->rack != NULL && !dp_config_name_is_valid(application->rack)) {
-		ctl_http_problem(call->answer, 400, "bad-name",
-				 "use 1 to 63 letters, digits, '.', '_' and '-'",
-				 "'%.64s' cannot be the name of a rack", application->rack);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-name",
+					"use 1 to 63 letters, digits, '.', '_' and '-'",
+					"'%.64s' cannot be the name of a rack", application->rack);
 	}
 	if (needs_card == qr_ip_is_none(application->link)) {
-		ctl_http_problem(call->answer, 409, "no-way",
-				 needs_card ? "give --device and --address"
-					    : "leave out --device and --address",
-				 "the nodes of this cluster have %snetwork cards of their own",
-				 needs_card ? "" : "no ");
-		return false;
+		return ctl_http_problem(
+			call->answer, 409, "no-way",
+			needs_card ? "give --device and --address"
+				   : "leave out --device and --address",
+			"the nodes of this cluster have %snetwork cards of their own",
+			needs_card ? "" : "no ");
 	}
 	return ctl_api_can_be_at(call, &application->host, application->link, 0) &&
 	       is_vacant(call, &application->host);
@@ -289,7 +287,6 @@ static json_t *rehearse(const struct ctl_http_call *call, unsigned replicas)
 
 void ctl_api_post_rebalance(const struct ctl_http_call *call)
 {
-	struct ctl_ledger_result result;
 	unsigned replicas = 0;
 	json_t *plan;
 
@@ -302,9 +299,5 @@ void ctl_api_post_rebalance(const struct ctl_http_call *call)
 		return;
 	}
 	json_decref(plan);
-	if (ctl_api_command(call, "cluster.rebalance", json_pack("{s:i}", "replicas", replicas),
-			    &result)) {
-		ctl_api_began(call, result.offset);
-		ctl_ledger_result_fini(&result);
-	}
+	(void)ctl_api_begin(call, "cluster.rebalance", json_pack("{s:i}", "replicas", replicas));
 }

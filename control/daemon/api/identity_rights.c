@@ -55,9 +55,8 @@ static bool read_need(const struct ctl_http_call *call, struct ctl_identity_need
 			"'consumer-groups' only";
 	}
 	if (wrong != NULL) {
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "ask as in /v1/can-i?verb=append&log=orders", "%s", wrong);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"ask as in /v1/can-i?verb=append&log=orders", "%s", wrong);
 	}
 	*ret_need = (struct ctl_identity_need){(enum ctl_identity_resource)on, 1u << verb,
 					       log != NULL	 ? log

@@ -27,10 +27,9 @@ static bool take_text(const struct ctl_http_call *call, const char *name, size_t
 	if (given == NULL || json_is_null(given) ||
 	    (size_bytes >= min_bytes && size_bytes <= CTL_PASSWORD_MAX))
 		return true;
-	ctl_http_problem(call->answer, 400, "bad-argument", "choose another one",
-			 "'%s' has to be a text of %zu to %d bytes", name, min_bytes,
-			 CTL_PASSWORD_MAX);
-	return false;
+	return ctl_http_problem(call->answer, 400, "bad-argument", "choose another one",
+				"'%s' has to be a text of %zu to %d bytes", name, min_bytes,
+				CTL_PASSWORD_MAX);
 }
 
 /* The choice stays until a request changes it. @param secret  the new one, or NULL. */
@@ -64,10 +63,10 @@ static bool prepare_scram(const struct ctl_http_call *call, json_t *args, const 
 		return true;
 	verifier = secret != NULL ? ctl_scram_verifier(secret) : NULL;
 	if (verifier == NULL) {
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "set a new password or secret in the same request",
-				 "SCRAM needs a verifier, which cannot be derived from a hash");
-		return false;
+		return ctl_http_problem(
+			call->answer, 400, "bad-argument",
+			"set a new password or secret in the same request",
+			"SCRAM needs a verifier, which cannot be derived from a hash");
 	}
 	ctl_json_set(args, field.name, verifier);
 	return true;
@@ -85,11 +84,11 @@ static bool prepare_import(const struct ctl_http_call *call, json_t *args, bool 
 	verifier = json_is_null(given) ? json_string("off")
 				       : ctl_scram_import(ctl_json_word(args, member), is_sha512);
 	if (verifier == NULL) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "correct it",
-				 "'%s' needs 4096 to 16384 iterations, a salted password, and a "
-				 "salt of 1 to 96 bytes",
-				 member);
-		return false;
+		return ctl_http_problem(
+			call->answer, 400, "bad-argument", "correct it",
+			"'%s' needs 4096 to 16384 iterations, a salted password, and a "
+			"salt of 1 to 96 bytes",
+			member);
 	}
 	ctl_json_set(args, member, verifier);
 	return true;
@@ -154,10 +153,10 @@ bool ctl_api_prepare_issuer(const struct ctl_http_call *call, json_t *args, char
 		return true;
 	sealed = ctl_gate_seal(call->daemon->gate, CTL_GATE_ISSUER_SECRET, secret);
 	if (sealed == NULL) {
-		ctl_http_problem(call->answer, 409, "no-key",
-				 "create one with 'quorate cluster key', and copy it to all nodes",
-				 "the cluster has no key to encrypt the issuer's secret with");
-		return false;
+		return ctl_http_problem(
+			call->answer, 409, "no-key",
+			"create one with 'quorate cluster key', and copy it to all nodes",
+			"the cluster has no key to encrypt the issuer's secret with");
 	}
 	ctl_json_set(args, "secret", json_string(sealed));
 	free(sealed);

@@ -8,23 +8,13 @@
 
 #include "control/daemon/api/api.h"
 #include "control/daemon/identity/record.h"
+#include "control/daemon/oauth/provider.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/token/secret.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* A reference to the thing as it is now; NULL: there is none. */
-static json_t *find(const struct ctl_http_call *call, const char *name)
-{
-	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
-	json_t *thing = json_incref((json_t *)ctl_identity_find(ctl_state_identity(state),
-								ctl_api_kind_of(call)->kind, name));
-
-	ctl_ledger_unlock(call->daemon->ledger);
-	return thing;
-}
 
 /* Answer with it, or say that there is none. */
 static bool show(const struct ctl_http_call *call, const char *name, const json_t *thing)
@@ -40,8 +30,8 @@ static bool show(const struct ctl_http_call *call, const char *name, const json_
 	(void)snprintf(code, sizeof(code), "no-such-%s", kind->name);
 	(void)snprintf(next, sizeof(next), "'quorate %s list' shows the %s", kind->name,
 		       kind->plural);
-	ctl_http_problem(call->answer, 404, code, next, "there is no %s '%.64s'", kind->name, name);
-	return false;
+	return ctl_http_problem(call->answer, 404, code, next, "there is no %s '%.64s'", kind->name,
+				name);
 }
 
 void ctl_api_get_things(const struct ctl_http_call *call)
@@ -52,9 +42,7 @@ void ctl_api_get_things(const struct ctl_http_call *call)
 
 	if (!ctl_api_catch_up(call))
 		return;
-	things = ctl_identity_list(ctl_state_identity(ctl_ledger_lock(call->daemon->ledger)),
-				   kind->kind);
-	ctl_ledger_unlock(call->daemon->ledger);
+	things = ctl_oauth_list(call, kind->kind);
 	shown = json_array();
 	for (size_t i = 0; i < json_array_size(things); i++)
 		ctl_json_append(shown, kind->show(json_array_get(things, i)));
@@ -68,7 +56,7 @@ void ctl_api_get_thing(const struct ctl_http_call *call)
 
 	if (!ctl_api_catch_up(call))
 		return;
-	thing = find(call, call->request->parts[0]);
+	thing = ctl_oauth_find(call, ctl_api_kind_of(call)->kind, call->request->parts[0]);
 	(void)show(call, call->request->parts[0], thing);
 	json_decref(thing);
 }
@@ -98,10 +86,9 @@ static bool read_change(const struct ctl_http_call *call, struct change *change)
 	if (has_body && !ctl_api_body(call, request->route->action->body, NULL))
 		return false;
 	if (has_body && json_object_size(request->body) == 0) {
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "name a member; /openapi.json describes the body",
-				 "the body changes nothing");
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"name a member; /openapi.json describes the body",
+					"the body changes nothing");
 	}
 	change->args = has_body ? json_copy(request->body) : json_object();
 	if (request->method != CTL_HTTP_POST)
@@ -145,9 +132,8 @@ static bool judge(const struct ctl_http_call *call, struct change *change)
 	if (!rehearse(call, change) &&
 	    (ctl_ledger_catch_up(call->daemon->ledger, CTL_API_PATIENCE) != QR_OK ||
 	     !rehearse(call, change))) {
-		ctl_api_refuse(call->answer, ctl_api_status_of(outcome->problem), outcome->problem,
-			       outcome->detail);
-		return false;
+		return ctl_api_refuse(call->answer, ctl_api_status_of(outcome->problem),
+				      outcome->problem, outcome->detail);
 	}
 	if (change->thing != NULL && kind->find_problem != NULL)
 		problem = kind->find_problem(change->thing);
@@ -195,7 +181,8 @@ static void carry_out(const struct ctl_http_call *call, struct change *change)
 		answer(call, change, false);
 	} else if (ctl_api_command(call, change->type, json_incref(change->args), NULL)) {
 		json_decref(change->thing);
-		change->thing = find(call, ctl_json_word(change->args, "name"));
+		change->thing = ctl_oauth_find(call, ctl_api_kind_of(call)->kind,
+					       ctl_json_word(change->args, "name"));
 		answer(call, change, true);
 	}
 }

@@ -65,15 +65,13 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	if (wire_is_gateways_log(log) &&
 	    (settings->compaction != QR_COMPACTION_OFF || settings->retention_age_ms != 0 ||
 	     settings->retention_bytes != 0)) {
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "give it no retention and no compaction",
-				 "the Kafka gateway needs all records of the log '%s'", log);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"give it no retention and no compaction",
+					"the Kafka gateway needs all records of the log '%s'", log);
 	}
 	if (is_internal(log) && ctl_json_number(call->request->body, "record_max_bytes") != 0) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "give it no record_max",
-				 "Quorate itself writes the records of the log '%s'", log);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument", "give it no record_max",
+					"Quorate itself writes the records of the log '%s'", log);
 	}
 	section.settings.durability = WIRE_DURABLE_QUORUM; /* the state refuses any other log */
 	(void)snprintf(section.name, sizeof(section.name), "%s", log);
@@ -82,8 +80,7 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 		return true;
 	if (strstr(cause, "] ") != NULL) /* behind the section, which there is none of */
 		cause = strstr(cause, "] ") + 2;
-	ctl_api_refuse(call->answer, 400, "bad-argument", cause);
-	return false;
+	return ctl_api_refuse(call->answer, 400, "bad-argument", cause);
 }
 
 /* Whether all nodes that were named are there. */
@@ -97,9 +94,8 @@ static bool are_known(const struct ctl_http_call *call, qr_nodes named)
 	}
 	if (named == 0)
 		return true;
-	ctl_http_problem(call->answer, 400, "bad-argument", "GET /v1/nodes lists the nodes",
-			 "there is no node %s", ctl_units_nodes(named).text);
-	return false;
+	return ctl_http_problem(call->answer, 400, "bad-argument", "GET /v1/nodes lists the nodes",
+				"there is no node %s", ctl_units_nodes(named).text);
 }
 
 /* Whether a new log can have this name. The state takes more than this, since there are older ones.
@@ -107,18 +103,17 @@ static bool are_known(const struct ctl_http_call *call, qr_nodes named)
 static bool can_be_new(const struct ctl_http_call *call, const char *name)
 {
 	if (!dp_config_name_is_valid(name) || name[0] == '_') {
-		ctl_http_problem(call->answer, 400, "bad-name",
-				 "use 1 to 249 letters, digits, '.', '_' and '-', and no name of "
-				 "the cluster's own logs",
-				 "'%.64s' cannot be the name of a log", name);
-		return false;
+		return ctl_http_problem(
+			call->answer, 400, "bad-name",
+			"use 1 to 249 letters, digits, '.', '_' and '-', and no name of "
+			"the cluster's own logs",
+			"'%.64s' cannot be the name of a log", name);
 	}
 	if (name[0] == '-') { /* to every command it looks like an option */
-		ctl_http_problem(
+		return ctl_http_problem(
 			call->answer, 400, "bad-name",
 			"begin it with a letter or a digit; logs that have such a name keep it",
 			"'%.64s' cannot be the name of a new log: it begins with '-'", name);
-		return false;
 	}
 	return true;
 }
@@ -129,31 +124,29 @@ static bool read_request(const struct ctl_http_call *call, struct log_request *r
 		return false;
 	request->asked.log = ctl_names_enter(request->asked.log, request->alias);
 	if (request->asked.adopt && json_object_size(call->request->body) > 2) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "give 'log' and 'adopt' only",
-				 "an adopted log keeps its settings");
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"give 'log' and 'adopt' only",
+					"an adopted log keeps its settings");
 	}
 	if (request->asked.partitions == 0 ||
 	    (json_object_get(call->request->body, "replicas") != NULL &&
 	     request->asked.replicas == 0)) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "give at least 1",
-				 "a log needs at least one partition and one replica");
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument", "give at least 1",
+					"a log needs at least one partition and one replica");
 	}
 	if (request->asked.first_group != 0 &&
 	    (request->asked.nodes == 0 || request->asked.replicas != 0 ||
 	     json_object_get(call->request->body, "partitions") == NULL)) {
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "give 'partitions' and 'nodes', and no 'replicas'",
-				 "a restored log must match its files");
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"give 'partitions' and 'nodes', and no 'replicas'",
+					"a restored log must match its files");
 	}
 	if (!request->asked.adopt && !can_be_new(call, request->asked.log))
 		return false;
 	if (dp_config_log(call->daemon->config, request->asked.log) != NULL) {
-		ctl_http_problem(call->answer, 409, "log-exists", "choose another name",
-				 "the configuration file has a log '%s'", request->asked.log);
-		return false;
+		return ctl_http_problem(call->answer, 409, "log-exists", "choose another name",
+					"the configuration file has a log '%s'",
+					request->asked.log);
 	}
 	return are_known(call, request->asked.nodes);
 }
@@ -501,17 +494,15 @@ static void raise_limit(const struct ctl_daemon *daemon, const struct log_reques
 	static pthread_mutex_t lock =
 		PTHREAD_MUTEX_INITIALIZER; /* a burst appends each record once */
 	qr_ns until = ctl_clock_now() + CTL_API_PATIENCE;
-	char *refusal = NULL;
 
 	(void)pthread_mutex_lock(&lock);
 	if (ctl_clock_now() < until && request->reservation.first == 0)
 		(void)!ctl_seed_logs(daemon->ledger, daemon->config);
 	if (ctl_clock_now() < until && limit_needed(daemon->ledger, request) != 0) {
 		(void)ctl_daemon_submit(daemon, "cluster.enlarge", json_object(), CTL_API_PATIENCE,
-					&refusal);
+					NULL);
 	}
 	(void)pthread_mutex_unlock(&lock);
-	free(refusal);
 }
 
 /*
@@ -781,12 +772,11 @@ bool ctl_api_spares_own_log(const struct ctl_http_call *call, bool may_touch_aud
 
 	if (!wire_is_daemons_log(name) || (is_audit && may_touch_audit))
 		return true;
-	ctl_http_problem(
+	return ctl_http_problem(
 		call->answer, 409, "log-of-the-cluster",
 		is_audit ? "leave it; a holder of the cluster's key can change what it keeps"
 			 : "leave it; the control daemons decide what it keeps",
 		"log '%s' belongs to the cluster itself", name);
-	return false;
 }
 
 /*
@@ -840,13 +830,13 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 	if (request->asked.partitions != 0 &&
 	    request->asked.settings.compaction != QR_COMPACTION_OFF &&
 	    !ctl_http_flag(call->request, "force")) {
-		ctl_http_problem(call->answer, 409, "log-compacted",
-				 "copy it to a log with more partitions, or use --force (force=1) "
-				 "and append tombstones to the old partitions",
-				 "log '%s' is compacted, and a key that moves would keep its last "
-				 "record in its old partition, even after a tombstone",
-				 request->asked.log);
-		return false;
+		return ctl_http_problem(
+			call->answer, 409, "log-compacted",
+			"copy it to a log with more partitions, or use --force (force=1) "
+			"and append tombstones to the old partitions",
+			"log '%s' is compacted, and a key that moves would keep its last "
+			"record in its old partition, even after a tombstone",
+			request->asked.log);
 	}
 	placement = place(call, request, &first);
 	if (placement == NULL)

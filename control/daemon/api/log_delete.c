@@ -189,7 +189,7 @@ static bool check_archived(const struct ctl_http_call *call, const struct deleti
 	if (await_archive(call->daemon, deletion))
 		return true;
 	uploads = look_at_uploads(call->daemon);
-	ctl_http_problem(
+	return ctl_http_problem(
 		call->answer, 409, "not-archived",
 		"repeat the deletion when 'quorate archive status' shows no problem. 'quorate log "
 		"delete --force' (?force=1) deletes the log anyway; a restore then lacks its last "
@@ -199,7 +199,6 @@ static bool check_archived(const struct ctl_http_call *call, const struct deleti
 		count_in(deletion, CTL_CLOSE_DONE) == 0 ? "still serves" : "is closed to clients",
 		uploads.problem[0] != '\0' && sees_cluster(call) ? uploads.problem
 								 : "the upload is not finished");
-	return false;
 }
 
 /* ---- messages ---- */
@@ -351,7 +350,7 @@ static bool check_transactions(const struct ctl_http_call *call, struct deletion
 	if ((is_listed && deletion->leaderless == NULL) ||
 	    (ctl_http_flag(call->request, "force") && ctl_http_flag(call->request, "unchecked")))
 		return true;
-	ctl_http_problem(
+	return ctl_http_problem(
 		call->answer, 409, "not-closed",
 		"start the missing nodes, and repeat the deletion. If they are gone for good, use "
 		"'quorate log delete --force --unchecked' (?force=1&unchecked=1); such a "
@@ -359,7 +358,6 @@ static bool check_transactions(const struct ctl_http_call *call, struct deletion
 		"log '%s' was not deleted: it cannot be closed, and may hold the outcome of a "
 		"transaction with %s, which cannot be asked. Some partitions may be closed already",
 		deletion->name, deletion->leaderless != NULL ? deletion->leaderless : "other logs");
-	return false;
 }
 
 /* ---- the request ---- */
@@ -373,7 +371,7 @@ static bool is_permitted(const struct ctl_http_call *call, const char *name)
 	if (!ctl_api_spares_own_log(call, false))
 		return false;
 	if (section != NULL) {
-		ctl_http_problem(
+		return ctl_http_problem(
 			call->answer, 409, "log-of-the-file",
 			section != &config->logs[config->log_count - 1]
 				? "empty it with 'quorate log trim', because later sections depend "
@@ -382,14 +380,12 @@ static bool is_permitted(const struct ctl_http_call *call, const char *name)
 				  "control daemons one by one, and delete it again if it is still "
 				  "listed",
 			"log '%s' is defined in the configuration file", name);
-		return false;
 	}
 	if (!ctl_http_flag(call->request, "dry_run") &&
 	    (confirmed == NULL || strcmp(SEAL_LOG_NAME(confirmed), name) != 0)) {
-		ctl_http_problem(
+		return ctl_http_problem(
 			call->answer, 400, "not-confirmed", "add ?confirm= and the log's name",
 			"deleting log '%.64s' deletes its records on all nodes, for good", name);
-		return false;
 	}
 	return true;
 }
@@ -476,11 +472,11 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	if (listed == 0)
 		return was_overtaken_by_itself(call, deletion);
 	if (listed != deletion->count) {
-		ctl_http_problem(call->answer, 409, "not-closed", "repeat the deletion",
-				 "log '%s' was not deleted: it has gained partitions meanwhile, "
-				 "which are not closed",
-				 deletion->name);
-		return false;
+		return ctl_http_problem(
+			call->answer, 409, "not-closed", "repeat the deletion",
+			"log '%s' was not deleted: it has gained partitions meanwhile, "
+			"which are not closed",
+			deletion->name);
 	}
 	if (!force && count_in(deletion, CTL_CLOSE_FAILED) != 0) {
 		refuse_open(call, deletion);

@@ -13,6 +13,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
+#include "control/shared/cluster/archive_findings.h"
 #include "dataplane/config/keys.h"
 
 #include <stdlib.h>
@@ -48,12 +49,12 @@ static bool check_names(const struct ctl_http_call *call, struct restore *restor
 		return false;
 	if (!is_users_log(source) || !is_users_log(restore->asked.as) ||
 	    restore->asked.as[0] == '-') {
-		ctl_http_problem(call->answer, 400, "bad-name",
-				 "use 1 to 249 letters, digits, '.', '_' and '-', and no name of "
-				 "the cluster's own logs",
-				 "a log cannot be restored from or to '%.64s'",
-				 is_users_log(source) ? restore->asked.as : source);
-		return false;
+		return ctl_http_problem(
+			call->answer, 400, "bad-name",
+			"use 1 to 249 letters, digits, '.', '_' and '-', and no name of "
+			"the cluster's own logs",
+			"a log cannot be restored from or to '%.64s'",
+			is_users_log(source) ? restore->asked.as : source);
 	}
 	return true;
 }
@@ -64,15 +65,13 @@ static bool check_request(const struct ctl_http_call *call, const struct restore
 		return false;
 	if (dp_config_log(call->daemon->config, restore->asked.as) != NULL ||
 	    ctl_ledger_has_log(call->daemon->ledger, restore->asked.as)) {
-		ctl_http_problem(call->answer, 409, "log-exists",
-				 "restore the log beside it, under another name (--as)",
-				 "log '%s' exists", restore->asked.as);
-		return false;
+		return ctl_http_problem(call->answer, 409, "log-exists",
+					"restore the log beside it, under another name (--as)",
+					"log '%s' exists", restore->asked.as);
 	}
 	if (restore->asked.at_ns / QR_MS > ctl_clock_wall_ms() + 60000) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "check it, and its time zone",
-				 "the time is in the future");
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"check it, and its time zone", "the time is in the future");
 	}
 	return true;
 }
@@ -84,10 +83,9 @@ static bool read_past(const struct ctl_http_call *call, struct restore *restore)
 	enum qr_error error;
 
 	if (order == NULL) {
-		ctl_http_problem(call->answer, 409, "archive-unusable",
-				 "see 'quorate archive status'",
-				 "the archive is off, or this machine lacks the cluster's key");
-		return false;
+		return ctl_http_problem(
+			call->answer, 409, "archive-unusable", "see 'quorate archive status'",
+			"the archive is off, or this machine lacks the cluster's key");
 	}
 	restore->timeline = json_incref(json_object_get(order, "timeline"));
 	error = ctl_past_find(call, order, restore->asked.at_ns, &restore->past, &problem);
@@ -243,16 +241,8 @@ const struct ctl_resource ctl_api_restore_plan = CTL_RESOURCE("LogRestorePlan", 
 /** Submit the record, and answer with its operation or with the plan. Takes `args`. */
 static void begin(const struct ctl_http_call *call, const struct restore *restore, json_t *args)
 {
-	struct ctl_ledger_result result;
-
-	if (!ctl_api_command(call, "log.restore", args, &result))
-		return;
-	if (ctl_http_flag(call->request, "dry_run")) {
+	if (ctl_api_begin(call, "log.restore", args))
 		call->answer->json = CTL_OBJECT(PLAN);
-	} else {
-		ctl_api_began(call, ctl_json_number(result.values, "operation"));
-	}
-	ctl_ledger_result_fini(&result);
 }
 
 /** The archive's own message names a log, which may be another tenant's. */
@@ -261,8 +251,9 @@ static void warn_of_damage(const struct ctl_daemon *daemon, struct restore *rest
 	const char *id = strrchr(json_string_value(restore->timeline), '/') + 1;
 
 	if (ctl_archiver_progress(daemon->archiver, id).damage[0] != '\0') {
-		warn(restore, json_string("ARCHIVE DAMAGED: the restore fails if it needs a lost "
-					  "object; see 'quorate archive status'"));
+		warn(restore,
+		     json_string(CTL_ARCHIVE_DAMAGED "the restore fails if it needs a lost "
+						     "object; see 'quorate archive status'"));
 	}
 }
 

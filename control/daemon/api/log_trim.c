@@ -32,8 +32,7 @@ struct trim {
 
 static bool refuse(const struct ctl_http_call *call, const char *text)
 {
-	ctl_api_refuse(call->answer, 400, "bad-argument", text);
-	return false;
+	return ctl_api_refuse(call->answer, 400, "bad-argument", text);
 }
 
 static bool read_request(const struct ctl_http_call *call, struct trim *trim)
@@ -43,17 +42,15 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 	if (!ctl_api_body(call, &ctl_api_trim, &trim->asked))
 		return false;
 	if (trim->log[0] == '_') {
-		ctl_http_problem(call->answer, 409, "log-of-the-cluster",
-				 "leave it to its retention",
-				 "logs whose names begin with '_' belong to the cluster itself");
-		return false;
+		return ctl_http_problem(
+			call->answer, 409, "log-of-the-cluster", "leave it to its retention",
+			"logs whose names begin with '_' belong to the cluster itself");
 	}
 	if (wire_is_gateways_log(trim->log) && !ctl_gate_allows(call, CTL_RULE_GATEWAY, NULL))
 		return refuse(call, "the Kafka gateways need this log's records: leave it to them");
 	if (dp_config_log(call->daemon->config, trim->log) == NULL &&
 	    !ctl_api_made_log(call, trim->log, NULL)) {
-		ctl_api_no_log(call->answer, trim->log);
-		return false;
+		return ctl_api_no_log(call->answer, trim->log);
 	}
 	if ((trim->asked.before_offset == UNSET) == (trim->asked.before_ns == UNSET))
 		return refuse(call, "a trim needs one point: give 'before_offset' or 'before_ns'");
@@ -62,10 +59,9 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 		return refuse(call, "that time is in the future: give one that has passed");
 	if (!ctl_http_flag(call->request, "dry_run") &&
 	    (confirmed == NULL || strcmp(SEAL_LOG_NAME(confirmed), trim->log) != 0)) {
-		ctl_http_problem(
+		return ctl_http_problem(
 			call->answer, 400, "not-confirmed", "add ?confirm= and the log's name",
 			"trimming log '%s' deletes records on all nodes, for good", trim->log);
-		return false;
 	}
 	return true;
 }
@@ -81,10 +77,9 @@ static bool take_offset(const struct ctl_http_call *call, struct trim *trim)
 				    "partition, or give a time");
 	}
 	if (trim->asked.before_offset > only->end) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "give an offset up to the end",
-				 "%s/%u ends at offset %llu", trim->log, only->partition,
-				 (unsigned long long)only->end);
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"give an offset up to the end", "%s/%u ends at offset %llu",
+					trim->log, only->partition, (unsigned long long)only->end);
 	}
 	only->next =
 		trim->asked.before_offset > only->start ? trim->asked.before_offset : only->start;
@@ -168,12 +163,12 @@ static bool advance(const struct ctl_http_call *call, struct trim *trim, enum ct
 		if (state == CTL_CLOSE_READY || state == CTL_CLOSE_DONE)
 			continue;
 		if (trim->closings[i].status == QR_CONFIG) {
-			ctl_http_problem(call->answer, 409, "not-trimmed",
-					 "let an instance take a snapshot, which trims the log",
-					 "%s/%u cannot be trimmed, because its state machine needs "
-					 "those records",
-					 trim->log, trim->numbers[i]);
-			return false;
+			return ctl_http_problem(
+				call->answer, 409, "not-trimmed",
+				"let an instance take a snapshot, which trims the log",
+				"%s/%u cannot be trimmed, because its state machine needs "
+				"those records",
+				trim->log, trim->numbers[i]);
 		}
 		cause = is_undecided
 				? ctl_heap_print(

@@ -202,7 +202,6 @@ void ctl_api_change_members(const struct ctl_http_call *call)
 {
 	struct ctl_member_order order = {.log = call->request->parts[0], .opens = true};
 	bool dry_run = ctl_http_flag(call->request, "dry_run");
-	struct ctl_ledger_result result;
 	bool repeated;
 	json_t *args;
 
@@ -224,12 +223,6 @@ void ctl_api_change_members(const struct ctl_http_call *call)
 		json_decref(args);
 		return;
 	}
-	if (!ctl_api_command(call, "member.change", args, &result))
-		return;
-	if (dry_run) {
+	if (ctl_api_begin(call, "member.change", args))
 		answer_plan(call, &order);
-	} else {
-		ctl_api_began(call, result.offset);
-	}
-	ctl_ledger_result_fini(&result);
 }

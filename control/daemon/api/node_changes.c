@@ -235,15 +235,12 @@ void ctl_api_remove_node(const struct ctl_http_call *call)
 {
 	qr_node node = ctl_api_path_node(call);
 	bool dry_run = ctl_http_flag(call->request, "dry_run");
-	qr_nodes draining;
 
 	if (node == 0 || is_member(call, node))
 		return;
 	(void)!ctl_ledger_catch_up(call->daemon->ledger, QR_SECOND);
-	draining = ctl_state_draining(ctl_ledger_lock(call->daemon->ledger));
-	ctl_ledger_unlock(call->daemon->ledger);
 	/* whoever hosts what: in vain, the control log does not answer, which the command tells */
-	if (!dry_run && qr_nodes_has(draining, node))
+	if (!dry_run && qr_nodes_has(ctl_ledger_draining(call->daemon->ledger), node))
 		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
 	if (ctl_api_command(call, "node.remove", json_pack("{s:i}", "node", node), NULL)) {
 		ctl_api_release_numbers(call);

@@ -56,8 +56,7 @@ static json_t *nodes_json(const struct ctl_http_call *call)
 
 	if (picture == NULL)
 		return NULL;
-	draining = ctl_state_draining(ctl_ledger_lock(call->daemon->ledger));
-	ctl_ledger_unlock(call->daemon->ledger);
+	draining = ctl_ledger_draining(call->daemon->ledger);
 	config = ctl_api_config_now(call);
 	nodes = ctl_status_nodes_json(picture->cluster);
 	json_array_foreach(nodes, position, node)
@@ -185,20 +184,13 @@ static json_t *drain_plan(struct ctl_daemon *daemon, const struct ctl_picture *p
 void ctl_api_drain_node(const struct ctl_http_call *call)
 {
 	const struct ctl_picture *picture;
-	struct ctl_ledger_result result;
 	qr_node node = ctl_api_path_node(call);
 
-	if (node == 0 ||
-	    !ctl_api_command(call, "node.drain", json_pack("{s:i}", "node", node), &result))
+	if (node == 0 || !ctl_api_begin(call, "node.drain", json_pack("{s:i}", "node", node)))
 		return;
-	if (ctl_http_flag(call->request, "dry_run")) {
-		picture = ctl_watch_take(call->daemon->watch);
-		call->answer->json = drain_plan(call->daemon, picture, node);
-		ctl_watch_release(call->daemon->watch, picture);
-	} else {
-		ctl_api_began(call, result.offset);
-	}
-	ctl_ledger_result_fini(&result);
+	picture = ctl_watch_take(call->daemon->watch);
+	call->answer->json = drain_plan(call->daemon, picture, node);
+	ctl_watch_release(call->daemon->watch, picture);
 }
 
 #define RESUMED(X) X(NODE, node, "", node) X(FLAG, draining, "", false)

@@ -114,7 +114,8 @@ static void no_operation(struct ctl_http_answer *answer, uint64_t id)
 		"there is no operation %llu, or it ended long ago", (unsigned long long)id);
 }
 
-void ctl_api_began(const struct ctl_http_call *call, uint64_t operation)
+/* Answer 202 with the operation, and its Location. */
+static void answer_accepted(const struct ctl_http_call *call, uint64_t operation)
 {
 	bool running;
 
@@ -126,6 +127,19 @@ void ctl_api_began(const struct ctl_http_call *call, uint64_t operation)
 	call->answer->status = 202;
 	(void)snprintf(call->answer->location, sizeof(call->answer->location),
 		       "/v1/operations/%llu", (unsigned long long)operation);
+}
+
+bool ctl_api_begin(const struct ctl_http_call *call, const char *type, json_t *args)
+{
+	bool is_dry_run = ctl_http_flag(call->request, "dry_run");
+	struct ctl_ledger_result result;
+
+	if (!ctl_api_command(call, type, args, &result))
+		return false;
+	if (!is_dry_run)
+		answer_accepted(call, result.offset);
+	ctl_ledger_result_fini(&result);
+	return is_dry_run;
 }
 
 #define OPERATIONS(X)                                                                              \
@@ -217,5 +231,5 @@ void ctl_api_cancel_operation(const struct ctl_http_call *call)
 	if (ctl_api_number(call, "operation", INT64_MAX, &id) &&
 	    ctl_api_command(call, "operation.cancel",
 			    json_pack("{s:I}", "operation", (json_int_t)id), NULL))
-		ctl_api_began(call, id);
+		answer_accepted(call, id);
 }

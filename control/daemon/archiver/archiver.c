@@ -413,12 +413,11 @@ static qr_ns try_round(struct ctl_archiver *archiver)
 	struct ctl_daemon *daemon = archiver->daemon;
 	qr_ns started_ns = ctl_clock_now();
 	bool was_restored = is_restored(archiver);
-	bool is_current = ctl_ledger_catch_up(daemon->ledger, PATIENCE_NS) == QR_OK;
+	bool is_current = ctl_ledger_catch_up(daemon->ledger, PATIENCE_NS) == QR_OK &&
+			  ctl_ledger_later(daemon->ledger) == 0;
 	const struct ctl_picture *picture;
 	qr_ns pause_ns;
 
-	is_current &= ctl_state_later(ctl_ledger_lock(daemon->ledger)) == 0;
-	ctl_ledger_unlock(daemon->ledger);
 	picture = is_current ? ctl_watch_next(daemon->watch, PATIENCE_NS) : NULL;
 	if (picture == NULL)
 		return POLL_NS;

@@ -353,11 +353,7 @@ static bool find_job(struct ctl_restorer *restorer, struct job *ret_job)
 /** An outdated state would show ended operations as running, and lack the running ones. */
 static bool is_current(struct ctl_ledger *ledger)
 {
-	bool is_caught_up = ctl_ledger_catch_up(ledger, PATIENCE_NS) == QR_OK;
-
-	is_caught_up &= ctl_state_later(ctl_ledger_lock(ledger)) == 0;
-	ctl_ledger_unlock(ledger);
-	return is_caught_up;
+	return ctl_ledger_catch_up(ledger, PATIENCE_NS) == QR_OK && ctl_ledger_later(ledger) == 0;
 }
 
 static void *run(void *context)

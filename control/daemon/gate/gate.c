@@ -148,18 +148,17 @@ void ctl_gate_refuse_keyless(const struct ctl_http_call *call)
 /* False: in the answer. */
 static bool knows_all(const struct ctl_http_call *call)
 {
-	uint32_t later = ctl_state_later(ctl_ledger_lock(call->daemon->ledger));
+	uint32_t later = ctl_ledger_later(call->daemon->ledger);
 
-	ctl_ledger_unlock(call->daemon->ledger);
 	if (later == 0)
 		return true;
-	ctl_http_problem(call->answer, 503, "not-current",
-			 "update quorate on this machine. If no daemon is newer, another program "
-			 "has appended that record: restore the control log from before it",
-			 "this daemon cannot confirm the current permissions: the control log has "
-			 "a record of version %u, which it does not know",
-			 later);
-	return false;
+	return ctl_http_problem(
+		call->answer, 503, "not-current",
+		"update quorate on this machine. If no daemon is newer, another program "
+		"has appended that record: restore the control log from before it",
+		"this daemon cannot confirm the current permissions: the control log has "
+		"a record of version %u, which it does not know",
+		later);
 }
 
 void ctl_gate_refuse_stale(const struct ctl_http_call *call)

@@ -84,12 +84,11 @@ static bool is_confidential(const struct ctl_http_call *call)
 {
 	if (call->request->peer.confidential)
 		return true;
-	ctl_http_problem(
+	return ctl_http_problem(
 		call->answer, 403, "not-confidential",
 		"treat the credentials that were sent as disclosed. Connect on the node itself or "
 		"through 'ssh -L', or start the daemon with a certificate for TLS",
 		"credentials are not accepted from %s without TLS", call->request->peer.name);
-	return false;
 }
 
 bool ctl_gate_require(const struct ctl_http_call *call, enum ctl_http_rule rule, const char *log)

@@ -142,12 +142,12 @@ static bool is_meant(const struct ctl_http_options *options, const struct ctl_ht
 
 	if (cluster == NULL || options->cluster == NULL || strcmp(cluster, options->cluster) == 0)
 		return true;
-	ctl_http_problem(answer, 403, "other-cluster",
-			 "give the configuration of the cluster that is meant, or --api URL for "
-			 "whichever is there",
-			 "this is a control daemon of cluster '%s', but the request is for '%s'",
-			 options->cluster, cluster);
-	return false;
+	return ctl_http_problem(
+		answer, 403, "other-cluster",
+		"give the configuration of the cluster that is meant, or --api URL for "
+		"whichever is there",
+		"this is a control daemon of cluster '%s', but the request is for '%s'",
+		options->cluster, cluster);
 }
 
 static struct ctl_address_text own_address(const struct ctl_http_options *options)
@@ -168,27 +168,27 @@ bool ctl_http_authorize(const struct ctl_http_options *options,
 	if (!is_meant(options, request, answer))
 		return false;
 	if (changes && is_foreign_page(request)) {
-		ctl_http_problem(answer, 403, "cross-site",
-				 "use the page that this daemon serves at /, or the command line",
-				 "a page of another site asks for a change");
-		return false;
+		return ctl_http_problem(
+			answer, 403, "cross-site",
+			"use the page that this daemon serves at /, or the command line",
+			"a page of another site asks for a change");
 	}
 	if (is_foreign_code(request)) {
-		ctl_http_problem(answer, 403, "cross-site",
-				 "serve the pages of a service from an origin of their own",
-				 "a page asks for a service's answer as a script or a style sheet");
-		return false;
+		return ctl_http_problem(
+			answer, 403, "cross-site",
+			"serve the pages of a service from an origin of their own",
+			"a page asks for a service's answer as a script or a style sheet");
 	}
 	if (needs_own_name(request, local, changes) && !is_own(options, host)) {
 		(void)snprintf(next, sizeof(next),
 			       "use the address %s instead of the name, or start the daemon with "
 			       "--name and the names that are its own",
 			       own_address(options).text);
-		ctl_http_problem(answer, 403, "host-unknown", next,
-				 "the request was sent to the name '%s', which may belong to "
-				 "another site",
-				 host);
-		return false;
+		return ctl_http_problem(
+			answer, 403, "host-unknown", next,
+			"the request was sent to the name '%s', which may belong to "
+			"another site",
+			host);
 	}
 	return options->guard != NULL || ctl_http_authorize_anonymous(options, request, answer);
 }
@@ -209,11 +209,10 @@ bool ctl_http_authorize_anonymous(const struct ctl_http_options *options,
 		       "-L %u:%s NODE', at localhost:%u; or start the daemon with --insecure where "
 		       "any host that reaches it may change everything",
 		       address.text, options->port, address.text, options->port);
-	ctl_http_problem(
+	return ctl_http_problem(
 		answer, 403, "not-local", next,
 		reads_records
 			? "without credentials, records are shown only to this machine, not to %s"
 			: "changes are accepted only from this machine; %s may only read",
 		request->peer.name);
-	return false;
 }

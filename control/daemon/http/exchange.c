@@ -194,10 +194,10 @@ bool ctl_http_may_change(const struct ctl_http_call *call)
 {
 	if (!ctl_http_is_abandoned(call->request))
 		return true;
-	ctl_http_problem(call->answer, 503, "abandoned",
-			 "repeat the request, and keep the connection open until the answer",
-			 "the client closed its end of the connection while the request waited");
-	return false;
+	return ctl_http_problem(
+		call->answer, 503, "abandoned",
+		"repeat the request, and keep the connection open until the answer",
+		"the client closed its end of the connection while the request waited");
 }
 
 static struct ctl_http_budget *budget_of(const struct exchange *exchange)
@@ -333,9 +333,8 @@ bool ctl_http_relayed(const struct ctl_http_call *call, struct ctl_http_relayed 
 	if (MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, take_field,
 				      ret_relayed) <= CTL_HTTP_FIELDS_MAX)
 		return true;
-	ctl_http_problem(call->answer, 431, "headers-too-large", "send fewer headers",
-			 "a call may have %d headers", CTL_HTTP_FIELDS_MAX);
-	return false;
+	return ctl_http_problem(call->answer, 431, "headers-too-large", "send fewer headers",
+				"a call may have %d headers", CTL_HTTP_FIELDS_MAX);
 }
 
 /* ---- the request's line and headers ---- */

@@ -57,7 +57,7 @@ void ctl_http_answer_fini(struct ctl_http_answer *answer)
 	*answer = (struct ctl_http_answer){0};
 }
 
-void ctl_http_problem(struct ctl_http_answer *answer, unsigned status, const char *code,
+bool ctl_http_problem(struct ctl_http_answer *answer, unsigned status, const char *code,
 		      const char *next, const char *detail, ...)
 {
 	char *type = ctl_heap_print("https://quorate.invalid/problems/%s", code);
@@ -78,6 +78,7 @@ void ctl_http_problem(struct ctl_http_answer *answer, unsigned status, const cha
 	free(text);
 	free(step);
 	free(type);
+	return false;
 }
 
 const char *ctl_http_problem_code(const struct ctl_http_answer *answer)

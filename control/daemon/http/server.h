@@ -221,8 +221,9 @@ bool ctl_http_admit_anonymous(const struct ctl_http_call *call);
  * @param code    such as "log-exists"; what clients switch on.
  * @param detail  the cause; a format.
  * @param next    the next step for a person.
+ * @return false, for `return ctl_http_problem(...)`.
  */
-void ctl_http_problem(struct ctl_http_answer *answer, unsigned status, const char *code,
+bool ctl_http_problem(struct ctl_http_answer *answer, unsigned status, const char *code,
 		      const char *next, const char *detail, ...)
 	__attribute__((format(printf, 5, 6)));
 /** The code of the problem that an answer is; "": it is none. */

@@ -104,6 +104,24 @@ static inline bool ctl_ledger_has_log(struct ctl_ledger *ledger, const char *nam
 	return has_log;
 }
 
+/** The nodes that are drained, or being drained. Takes the lock. */
+static inline qr_nodes ctl_ledger_draining(struct ctl_ledger *ledger)
+{
+	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(ledger));
+
+	ctl_ledger_unlock(ledger);
+	return draining;
+}
+
+/** As ctl_state_later. Takes the lock. */
+static inline uint32_t ctl_ledger_later(struct ctl_ledger *ledger)
+{
+	uint32_t later = ctl_state_later(ctl_ledger_lock(ledger));
+
+	ctl_ledger_unlock(ledger);
+	return later;
+}
+
 /**
  * Wait until the state has all that was committed when this was called (linearizable).
  * Errors: QR_NO_QUORUM, QR_TIMED_OUT, QR_NOT_FOUND.

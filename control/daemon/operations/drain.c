@@ -311,9 +311,8 @@ static void advance_moves(struct ctl_drain *drain, struct ctl_round *round)
 static bool has_lost_newcomer(const struct ctl_move *move, const struct ctl_round *round)
 {
 	const struct ctl_change *wanted = &move->task.order.change;
-	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
+	qr_nodes draining = ctl_ledger_draining(round->daemon->ledger);
 
-	ctl_ledger_unlock(round->daemon->ledger);
 	return ctl_task_is_overtaken(&move->task, round) ||
 	       (wanted->verb == CTL_CHANGE_REPLACE && (wanted->nodes & draining) != 0);
 }

@@ -166,13 +166,12 @@ static qr_node first_with_daemon(const struct ctl_round *round, qr_nodes left, b
 static qr_node successor(const struct ctl_round *round, const struct ctl_member_view *view,
 			 bool silent)
 {
-	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
+	qr_nodes draining = ctl_ledger_draining(round->daemon->ledger);
 	qr_nodes able =
 		view->members.configuration.voters & view->up & ~qr_nodes_of(view->leader->node);
 	bool only_this = silent && !qr_nodes_has(draining, round->daemon->node);
 	qr_node node;
 
-	ctl_ledger_unlock(round->daemon->ledger);
 	node = first_with_daemon(round, able & ~draining, only_this);
 	return node != 0 ? node : first_with_daemon(round, able & draining, silent);
 }

@@ -170,9 +170,8 @@ void ctl_leaders_choose(const struct ctl_round *round, qr_node *to)
 	const struct ctl_member_views *members = &round->picture->members;
 	struct ctl_led *led = ctl_heap_take(members->count, sizeof(*led));
 	qr_node *preferred = list_preferred(round);
-	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
+	qr_nodes draining = ctl_ledger_draining(round->daemon->ledger);
 
-	ctl_ledger_unlock(round->daemon->ledger);
 	for (uint32_t i = 0; i < members->count; i++) {
 		const struct ctl_member_view *view = &members->views[i];
 
@@ -207,10 +206,9 @@ bool ctl_leaders_can_rest(const struct ctl_round *round, qr_node node)
 {
 	uint32_t count;
 	struct ctl_led *led = look(round, true, &count);
-	qr_nodes draining = ctl_state_draining(ctl_ledger_lock(round->daemon->ledger));
+	qr_nodes draining = ctl_ledger_draining(round->daemon->ledger);
 	bool can = false;
 
-	ctl_ledger_unlock(round->daemon->ledger);
 	for (uint32_t i = 0; i < count && !can; i++) {
 		can = led[i].leader == node &&
 		      ctl_placement_relieve(&led[i], 1, draining | qr_nodes_of(node)).to != 0;
