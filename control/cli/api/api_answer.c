@@ -39,6 +39,7 @@ static const char *text_of(const json_t *object, const char *key)
 	return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
+/* A route is a name, so this does not depend on the words around it. */
 char *ctl_api_as_commands(const char *text)
 {
 	static const struct {
@@ -48,8 +49,6 @@ char *ctl_api_as_commands(const char *text)
 		{"GET /v1/logs/LOG/members", "'quorate member list LOG'"},
 		{"GET /v1/logs", "'quorate log list'"},
 		{"GET /v1/services", "'quorate service list'"},
-		{"The headers Quorate-Timeout-Ms and Quorate-Idle-Timeout-Ms allow",
-		 "--timeout allows"},
 		{"GET /v1/users", "'quorate user list'"},
 		{"GET /v1/clients", "'quorate client list'"},
 		{"GET /v1/roles", "'quorate role list'"},
@@ -71,16 +70,17 @@ char *ctl_api_as_commands(const char *text)
 	return ctl_heap_print("%s", text);
 }
 
-/* The next step. A request that may yet be carried out has a key, which no command can be given. */
+/* The next step. Some problems advise a header, which no command can be given. */
 static const char *next_of(const json_t *document)
 {
-	static const char undecided[] = "/undecided";
-	const char *type = text_of(document, "type");
-	size_t length = type != NULL ? strlen(type) : 0;
+	const char *slash = strrchr(ctl_json_word(document, "type"), '/');
+	const char *code = slash != NULL ? slash + 1 : "";
 
-	if (length >= strlen(undecided) &&
-	    strcmp(type + length - strlen(undecided), undecided) == 0) {
+	if (strcmp(code, "undecided") == 0)
 		return "'quorate events' shows it once it is, and 'quorate status' what is wrong";
+	if (strcmp(code, "instance-timeout") == 0) {
+		return "the instance may have carried the request out; repeat it only if that is "
+		       "safe. --timeout allows more time";
 	}
 	return text_of(document, "next");
 }

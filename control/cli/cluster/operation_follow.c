@@ -8,6 +8,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "control/shared/base/labels.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/plain.h"
 #include "control/shared/base/terminal.h"
@@ -169,7 +170,8 @@ enum ctl_exit ctl_operation_follow(json_t *operation, const struct ctl_arguments
 		char *text =
 			ctl_names_expand(ctl_api_as_commands(ctl_json_word(operation, "text")));
 
-		ctl_rows_say("%s%s", strstr(text, "done: ") != NULL ? "" : "done: ", text);
+		ctl_rows_say("%s%s", strstr(text, CTL_LABEL_DONE) != NULL ? "" : CTL_LABEL_DONE,
+			     text);
 		free(text);
 	}
 	json_decref(operation);

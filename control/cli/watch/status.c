@@ -9,6 +9,7 @@
 #include "control/cli/records/connection.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cli/watch/status_table.h"
+#include "control/shared/base/labels.h"
 #include "control/shared/base/terminal.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/archive_findings.h"
@@ -115,7 +116,7 @@ static void print_autopilot(json_t *autopilot, const struct ctl_cluster *cluster
 	text = ctl_json_word(autopilot, "text");
 	if (!json_is_true(json_object_get(autopilot, "on")))
 		text = "off; 'quorate cluster autopilot on' lets it replace a dead node";
-	if (controller == NULL || (text[0] != '\0' && strcmp(text, "nothing to do") != 0)) {
+	if (controller == NULL || (text[0] != '\0' && strcmp(text, CTL_LABEL_IDLE) != 0)) {
 		printf("\nAutopilot: %s\n", text);
 		return;
 	}

@@ -7,6 +7,7 @@
 
 #include "control/daemon/gate/gate.h"
 #include "control/shared/base/clock.h"
+#include "control/shared/base/labels.h"
 #include "control/shared/membership/change.h"
 
 #include <stdio.h>
@@ -33,7 +34,7 @@ static struct ctl_member_filling filling_of(const struct ctl_operation *operatio
 	struct ctl_member_filling seen;
 
 	if (operation->state != CTL_OPERATION_RUNNING ||
-	    strncmp(operation->text, "bytes; ", 7) != 0)
+	    strncmp(operation->text, CTL_LABEL_FILLING, strlen(CTL_LABEL_FILLING)) != 0)
 		return told;
 	ctl_member_change_init(&change);
 	seen = ctl_member_change_filling(&change);

@@ -21,6 +21,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "control/shared/base/labels.h"
 #include "control/shared/base/thread.h"
 
 #include <dirent.h>
@@ -209,9 +210,9 @@ static void take_line(void *context, const char *line)
 	} else if (strncmp(line, FINGERPRINT, strlen(FINGERPRINT)) == 0) {
 		qr_text_copy(job->fingerprint, sizeof(job->fingerprint),
 			     line + strlen(FINGERPRINT));
-	} else if (strstr(line, "INCOMPLETE") != NULL ||
-		   (job->remark[0] == '\0' &&
-		    (strstr(line, "end later") != NULL || strstr(line, "ENDS LATER") != NULL))) {
+	} else if (strstr(line, CTL_LABEL_INCOMPLETE) != NULL ||
+		   (job->remark[0] == '\0' && (strstr(line, CTL_LABEL_MAY_END_LATER) != NULL ||
+					       strstr(line, CTL_LABEL_ENDS_LATER) != NULL))) {
 		qr_text_copy(job->remark, sizeof(job->remark), line);
 	}
 }

@@ -13,6 +13,7 @@
  * But the leadership must not circulate for ever, so each daemon backs off exponentially.
  */
 #include "control/daemon/operations/operations.h"
+#include "control/shared/base/labels.h"
 
 #include "consensus/base/address.h"
 #include "consensus/base/assert.h"
@@ -102,7 +103,7 @@ static bool ignores_failure(const struct ctl_picture *picture, const struct ctl_
 
 	if (autopilot == NULL || !autopilot->on ||
 	    (autopilot->text[0] != '\0' &&
-	     strstr(autopilot->text, CTL_AUTOPILOT_IDLE) != autopilot->text))
+	     strncmp(autopilot->text, CTL_LABEL_IDLE, strlen(CTL_LABEL_IDLE)) != 0))
 		return false;
 	for (uint32_t i = 0; i < picture->members.count; i++) {
 		const struct ctl_member_view *view = &picture->members.views[i];

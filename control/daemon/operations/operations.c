@@ -14,6 +14,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "control/shared/base/labels.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -293,7 +294,8 @@ static void advance_members(struct ctl_round *round, struct running *one)
 		end(round, one, failed ? "failed" : "done", text);
 		free(text);
 	} else if (task->change.filling) {
-		char *text = ctl_heap_print("bytes; %s", task->text != NULL ? task->text : "");
+		char *text = ctl_heap_print(CTL_LABEL_FILLING "%s",
+					    task->text != NULL ? task->text : "");
 
 		filling = ctl_member_change_filling(&task->change);
 		tell(round, one, text, filling.bytes, filling.total_bytes);

@@ -8,6 +8,7 @@
 #include "control/daemon/placement/planner.h"
 
 #include "control/daemon/placement/disks.h"
+#include "control/shared/base/labels.h"
 
 #include "consensus/base/assert.h"
 
@@ -332,11 +333,11 @@ static void tell_rest(struct deliberation *it)
 		      ctl_units_span(dead_after_ns(view)).text);
 	} else if (evicted != 0) {
 		await(it,
-		      CTL_AUTOPILOT_IDLE
+		      CTL_LABEL_IDLE
 		      "; %s replaced: repair and restart, or run 'quorate node remove'",
 		      nodes_are(evicted).text);
 	}
-	await(it, CTL_AUTOPILOT_IDLE);
+	await(it, CTL_LABEL_IDLE);
 }
 
 static void check(const struct ctl_planner_view *view, const struct ctl_planner_memory *memory,

@@ -7,7 +7,6 @@
 
 #define CTL_STATE_VERSION_AUTOPILOT 7
 #define CTL_AUTOPILOT_TEXT_MAX 511
-#define CTL_AUTOPILOT_IDLE "nothing to do" /* begins its text while all members serve */
 #define CTL_AUTOPILOT_DEAD_AFTER_MS 900000ull
 #define CTL_AUTOPILOT_DEAD_AFTER_MIN_MS 5000ull
 

@@ -95,12 +95,11 @@ export async function ask(method, path, body, key) {
 export const get = path => ask('GET', path);
 export const logPath = log => `/v1/logs/${encodeURIComponent(log)}`;
 
-/** The checks of /readyz that fail, each with cause and next step. The status explains the node's health. */
-export async function failedChecks() {
+/** The check of /readyz with this name, with cause and next step; empty if it passes. */
+export async function failedChecks(name) {
 	const response = await send('/readyz?verbose=1', {signal: AbortSignal.timeout(PATIENCE_MS)});
 
-	return (await response.text()).split('\n').filter(line => line.startsWith('[-]') && !line.startsWith('[-]health'))
-		.map(line => line.slice(3));
+	return (await response.text()).split('\n').filter(line => line.startsWith(`[-]${name}:`)).map(line => line.slice(3));
 }
 
 /* One block of a stream of server-sent events: {id, data}. */

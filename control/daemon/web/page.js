@@ -56,9 +56,9 @@ function ownLog({log, partitions}) {
 
 /* Why the control log does not come, unless the nodes' findings say it. */
 async function controlChecks({control, problems}) {
-	if (!control.exists || control.following || problems.some(text => text.startsWith('_control')))
+	if (!control.exists || control.following || (control.controller === null && problems.length > 0))
 		return [];
-	return (await orElse(failedChecks(), [])).filter(text => text.startsWith('control log'));
+	return orElse(failedChecks('control log'), []);
 }
 
 /* ---- what each view asks for, besides the status ---- */

@@ -3,6 +3,7 @@
  * later attempt continues after a crash (unfinished.h).
  */
 #include "control/recovery/restore/internal.h"
+#include "control/shared/base/labels.h"
 
 #include "consensus/base/crc.h"
 #include "consensus/base/search.h"
@@ -227,7 +228,8 @@ enum qr_error tool_archived_cut(struct restore *restore, struct copy *copy,
 			     copy->group, settlement->commits, settlement->aborts);
 	}
 	if (log->last > planned->kept.index) {
-		(void)printf("group %u: ENDS LATER: it was trimmed before it was archived\n",
+		(void)printf("group %u" CTL_LABEL_ENDS_LATER
+			     ": it was trimmed before it was archived\n",
 			     copy->group);
 	}
 	if (restore->directory == NULL || copy->is_discarded || log->last == copy->end.last.index)

@@ -9,6 +9,7 @@
 #include "consensus/seal/alias.h"
 #include "consensus/wire/control.h"
 #include "control/recovery/restore/events.h"
+#include "control/shared/base/labels.h"
 
 #include <stdlib.h>
 
@@ -240,7 +241,8 @@ static uint32_t print_missing_logs(const struct tool_plan *plan)
 		}
 		if (is_missing) {
 			(void)printf(
-				"%s: INCOMPLETE: the log was deleted at %s, before its first "
+				"%s" CTL_LABEL_INCOMPLETE
+				": the log was deleted at %s, before its first "
 				"upload. It is restored empty, and other logs keep their parts "
 				"of its transactions\n",
 				event->name, tool_time_text(event->time_ns).text);
@@ -261,7 +263,8 @@ uint32_t tool_plan_print(const struct tool_plan *plan)
 		const struct archive_row *row = &log->row;
 
 		if (tool_plan_is_incomplete(plan, log)) {
-			(void)printf("%s/%u: INCOMPLETE: records after %s may be missing%s\n",
+			(void)printf("%s/%u" CTL_LABEL_INCOMPLETE
+				     ": records after %s may be missing%s\n",
 				     row->name, row->partition,
 				     row->confirmed_ns != 0 ? tool_time_text(row->confirmed_ns).text
 							    : "its creation",
@@ -269,7 +272,8 @@ uint32_t tool_plan_print(const struct tool_plan *plan)
 		}
 		if (log->kept.index > log->bounds.by_stamps.index &&
 		    log->bounds.most_ns > plan->time_ns) {
-			(void)printf("%s/%u: may end later, up to %s, because a clock was ahead\n",
+			(void)printf("%s/%u" CTL_LABEL_MAY_END_LATER
+				     ", up to %s, because a clock was ahead\n",
 				     row->name, row->partition,
 				     tool_time_text(log->bounds.most_ns).text);
 		}
@@ -306,10 +310,10 @@ static void print_hasty_deletions(struct tool_plan *plan)
 					       strcmp(log->row.name, event->name) != 0);
 		}
 		if (is_lacking) {
-			(void)printf(
-				"%s: INCOMPLETE before %s: the log was deleted before its last "
-				"upload\n",
-				event->name, tool_time_text(event->time_ns).text);
+			(void)printf("%s" CTL_LABEL_INCOMPLETE
+				     " before %s: the log was deleted before its last "
+				     "upload\n",
+				     event->name, tool_time_text(event->time_ns).text);
 		}
 		plan->has_exceptions |= is_lacking;
 	}

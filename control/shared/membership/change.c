@@ -7,6 +7,7 @@
  */
 #include "control/shared/membership/change.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/labels.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/health.h"
 #include "control/shared/membership/report.h"
@@ -390,7 +391,7 @@ static void finish(const struct ctl_member_changes *change, struct ctl_member_wo
 
 	work->done = true;
 	tell(change, work,
-	     ctl_heap_print("done: %s (entry %llu)", text,
+	     ctl_heap_print(CTL_LABEL_DONE "%s (entry %llu)", text,
 			    (unsigned long long)view->members.index));
 	free(text);
 }

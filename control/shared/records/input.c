@@ -22,7 +22,8 @@
 #define JSON_BYTES_PER_BYTE 14	     /* an empty header takes 2 bytes, and 27 as JSON */
 #define JSON_FRAME_BYTES (64u << 10) /* the members' names */
 #define EXACT_MAX 0x1p53	     /* a double holds every integer below this */
-#define AS_IT_IS "to store each line as it is, leave out --input json"
+#define RECORD_HAS "a record has \"data\", \"key\", \"headers\" and \"timestamp\"; "
+#define AS_IT_IS "to store each line as it is, leave out "
 
 static bool refuse(struct ctl_input *input, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
@@ -231,9 +232,9 @@ static bool parse_key_field(struct ctl_input *input, struct qr_span line)
 				       number < EXACT_MAX && number == (double)(long long)number)) {
 		return refuse(input,
 			      "has a \"%.40s\" that is neither a string nor a signed 64-bit "
-			      "integer: give "
-			      "--key-field another member",
-			      input->choices->key_field);
+			      "integer: give %s another member",
+			      input->choices->key_field,
+			      input->is_http ? "'key_field'" : "--key-field");
 	}
 	record->key = input->digits;
 	record->key_bytes = (size_t)snprintf(input->digits, sizeof(input->digits), "%lld",
@@ -326,15 +327,17 @@ static bool parse_json(struct ctl_input *input, struct qr_span line)
 		    names_logs
 			    ? "a line has \"log\", \"data\", \"key\", \"headers\", \"timestamp\", "
 			      "\"partition\" and \"expect_offset\""
-			    : "a record has \"data\", \"key\", \"headers\" and "
-			      "\"timestamp\"; " AS_IT_IS) ||
+		    : input->is_http ? RECORD_HAS AS_IT_IS "'envelope'"
+				     : RECORD_HAS AS_IT_IS "--input json") ||
 	    !take_bytes(input, input->object, members, &record->value, &record->value_bytes) ||
 	    !take_bytes(input, input->object, members + 2, &record->key, &record->key_bytes))
 		return false;
 	if (names_logs && !take_destination(input))
 		return false;
-	if (!names_logs && record->value == NULL)
-		return refuse(input, "has neither \"data\" nor \"base64\": " AS_IT_IS);
+	if (!names_logs && record->value == NULL) {
+		return refuse(input, "has neither \"data\" nor \"base64\": " AS_IT_IS "%s",
+			      input->is_http ? "'envelope'" : "--input json");
+	}
 	return take_headers(input, json_object_get(input->object, "headers")) &&
 	       take_timestamp(input, json_object_get(input->object, "timestamp"));
 }
@@ -348,8 +351,10 @@ static bool parse_keyed(struct ctl_input *input, struct qr_span line)
 		memmem(line.data, line.size_bytes, separator->bytes, separator->size_bytes);
 	struct quorate_record *record = &input->record;
 
-	if (found == NULL)
-		return refuse(input, "has no key separator: check --key-separator, or add a key");
+	if (found == NULL) {
+		return refuse(input, "has no key separator: check %s, or add a key",
+			      input->is_http ? "'key_separator'" : "--key-separator");
+	}
 	record->key = line.data;
 	record->key_bytes = (size_t)(found - line.data);
 	record->value = found + separator->size_bytes;
@@ -380,13 +385,15 @@ static bool is_blank(struct qr_span line)
  */
 static bool check_encoding(struct ctl_input *input, struct qr_span *line)
 {
+	const char *raw = input->is_http ? "application/octet-stream" : "--raw";
 	struct qr_span text = *line;
 
 	if (input->is_plain && input->is_raw)
 		return true;
 	if (!dp_text_skip_mark(&text)) {
-		return refuse(input, DP_TEXT_UTF16 "%s",
-			      input->is_plain ? ", or keep its bytes with --raw" : "");
+		return refuse(input, DP_TEXT_UTF16 "%s%s",
+			      input->is_plain ? ", or keep its bytes with " : "",
+			      input->is_plain ? raw : "");
 	}
 	if (!input->is_plain) {
 		*line = text;

@@ -15,7 +15,7 @@
 
 #define CTL_INPUT_ZERO_TIMESTAMP "stands for no timestamp: give a later time, or none"
 
-/** Set `choices` and `is_raw`, and zero the rest. */
+/** Set `choices`, `is_raw` and `is_http`, and zero the rest. */
 struct ctl_input {
 	const struct ctl_append_choices *choices;
 	struct quorate_record record; /* of the last line; borrows from it, and from below */
@@ -23,6 +23,7 @@ struct ctl_input {
 	char problem[400];	      /* of the last line, with the fix */
 	const char *note;	      /* a doubt about the input; or NULL */
 	bool is_raw;		      /* the input is bytes, and has no encoding */
+	bool is_http;		      /* advice names the parameters of a request, not options */
 	bool has_begun;
 	bool is_plain; /* it has begun, and each line is a value */
 	json_t *object;

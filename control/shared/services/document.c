@@ -23,6 +23,13 @@ static unsigned line_at(const char *text, const char *place)
 
 /* ---- JSON ---- */
 
+static bool ends_with(const char *text, const char *end, const char *suffix)
+{
+	size_t length = strlen(suffix);
+
+	return (size_t)(end - text) >= length && memcmp(end - length, suffix, length) == 0;
+}
+
 /* What people write that JSON forbids. @param end  behind the token that jansson refused. */
 static const char *next_step(const char *text, const char *end, const json_error_t *error)
 {
@@ -44,8 +51,7 @@ static const char *next_step(const char *text, const char *end, const json_error
 		return "remove the code fence of Markdown";
 	if ((*last == '}' || *last == ']') && *before == ',')
 		return "remove the comma before it";
-	if (*last == '\'' || strstr(error->text, "near '“") != NULL ||
-	    strstr(error->text, "near '„") != NULL)
+	if (*last == '\'' || ends_with(text, end, "“") || ends_with(text, end, "„"))
 		return "JSON needs straight double quotes";
 	if (code == json_error_end_of_input_expected && (*last == '{' || *last == ','))
 		return "put several registrations into one list: [{...}, {...}]";

@@ -2,6 +2,7 @@
  * Who carries out operations when the controller's daemon does nothing. Daemons are sockets that
  * listen on loopback; node 1 leads the control log, and this is the daemon of node 2.
  */
+#include "control/shared/base/labels.h"
 #include "tests/unit/operations/stage.h"
 
 #include "tests/unit/unit.h"
@@ -188,7 +189,7 @@ static void a_controller_whose_autopilot_ignores_a_dead_node_is_replaced(void **
 	(void)stage_ask("autopilot.act", "'action':'wait','text':'node 3 is missing'");
 	look(600, true);
 	assert_int_equal(stage.transfers, 0);
-	(void)stage_ask("autopilot.act", "'action':'wait','text':'" CTL_AUTOPILOT_IDLE "'");
+	(void)stage_ask("autopilot.act", "'action':'wait','text':'" CTL_LABEL_IDLE "'");
 	look(181, true);
 	assert_int_equal(control->leader, 2);
 }

@@ -102,33 +102,13 @@ static size_t flatten(struct qr_span json, uint8_t *lines)
 	return to > lines && to[-1] == '\n' ? SIZE_MAX : (size_t)(to - lines);
 }
 
-/* The parser's advice names options of the command line, which have other names here. */
 static enum qr_error refuse(struct ctl_body *body, enum qr_error error, uint64_t line,
 			    const char *problem)
 {
-	static const char *const names[][2] = {
-		{"--input json", "'envelope'"},
-		{"--key-field", "'key_field'"},
-		{"--key-separator", "'key_separator'"},
-		{"--raw", "application/octet-stream"},
-	};
-	const char *option = problem + strlen(problem);
-	const char *name = "";
-	const char *rest = "";
-
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-		const char *found = strstr(problem, names[i][0]);
-
-		if (found != NULL) {
-			option = found;
-			name = names[i][1];
-			rest = found + strlen(names[i][0]);
-		}
-	}
-	(void)snprintf(body->problem, sizeof(body->problem), "%s %llu %.*s%s%s",
+	(void)snprintf(body->problem, sizeof(body->problem), "%s %llu %s",
 		       body->type == CTL_BODY_LINES || body->type == CTL_BODY_NDJSON ? "line"
 										     : "record",
-		       (unsigned long long)line, (int)(option - problem), problem, name, rest);
+		       (unsigned long long)line, problem);
 	return error;
 }
 
@@ -255,7 +235,8 @@ static size_t cost_of(const struct ctl_body *body, struct qr_span lines)
 enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 {
 	struct ctl_input input = {.choices = &body->choices,
-				  .is_raw = body->type == CTL_BODY_BINARY};
+				  .is_raw = body->type == CTL_BODY_BINARY,
+				  .is_http = true};
 	const char *problem = "the body has no record: send at least one";
 	enum qr_error error = QR_OK;
 	uint8_t *lines = NULL;
