@@ -10,6 +10,8 @@
 #include <string.h>
 
 #define QR_OPTIONS_MAX 64 /* rows of one table */
+/* A flag of an option that collects its values. It lies above those of argp, and above letters. */
+#define QR_OPTION_COLLECTS 0x100
 
 /** The last value of each option on one command line, by row. Start with zeros. */
 struct qr_option_values {
@@ -17,8 +19,8 @@ struct qr_option_values {
 };
 
 /**
- * Call this first in an argp parser, with the parser's arguments. An option collects its values,
- * and gets no warning, if its help says "be repeated".
+ * Call this first in an argp parser, with the parser's arguments. An option with
+ * QR_OPTION_COLLECTS gets no warning.
  */
 static inline void qr_option_warn_of_repeat(struct qr_option_values *values,
 					    const struct argp_option *table, int key,
@@ -29,7 +31,7 @@ static inline void qr_option_warn_of_repeat(struct qr_option_values *values,
 		if (table[i].key != key || table[i].arg == NULL)
 			continue;
 		if (values->last[i] != NULL && strcmp(values->last[i], value) != 0 &&
-		    strstr(table[i].doc, "be repeated") == NULL) {
+		    (table[i].flags & QR_OPTION_COLLECTS) == 0) {
 			fprintf(stderr,
 				"%s: warning: --%s takes one value, so only the last one counts\n",
 				state->name, table[i].name);

@@ -90,7 +90,8 @@ static bool is_named(const struct ctl_usage_item *option, const char *word)
 {
 	return option->name != NULL && option->value != NULL &&
 	       ((strncmp(word, "--", 2) == 0 && strcmp(word + 2, option->name) == 0) ||
-		(option->letter != 0 && word[1] == option->letter && word[2] == '\0'));
+		(ctl_usage_letter(option) != 0 && word[1] == ctl_usage_letter(option) &&
+		 word[2] == '\0'));
 }
 
 /* An option with a value; what says whom to ask is heeded here, too. */

@@ -169,7 +169,7 @@ static size_t add_options(const struct ctl_field *field, size_t offset, size_t c
 		QR_ASSERT(count < OPTIONS_MAX);
 		fields[count] = field;
 		items[count++] = (struct ctl_usage_item){
-			option->name,  0,
+			option->name,  field->kind == CTL_FIELD_LIST ? QR_OPTION_COLLECTS : 0,
 			option->value, option->help != NULL ? option->help : field->about,
 			offset,	       read_field};
 	}

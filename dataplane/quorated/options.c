@@ -28,9 +28,9 @@ static const struct argp_option descriptions[] = {
 	 "Configuration file; default: QUORATE_CONFIG, then ./quorate.ini, then "
 	 "/etc/quorate/quorate.ini",
 	 0},
-	{"node", 'n', "N", 0, "Host this node; can be repeated", 0},
+	{"node", 'n', "N", QR_OPTION_COLLECTS, "Host this node; can be repeated", 0},
 	{"profile", OPTION_PROFILE, "NAME", 0, "dev, lab or bare-metal", 0},
-	{"set", OPTION_SET, "SECTION.KEY=VALUE", 0,
+	{"set", OPTION_SET, "SECTION.KEY=VALUE", QR_OPTION_COLLECTS,
 	 "Override a setting, as storage.segment=32M or node.1.data=/srv/1; can be repeated", 0},
 	{"data", OPTION_DATA, "DIRECTORY", 0, "Data directory, with exactly one --node", 0},
 	{"join", OPTION_JOIN, "HOST:PORT", 0,

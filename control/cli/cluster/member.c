@@ -194,7 +194,7 @@ static void check(void *context, const struct argp_state *state)
 }
 
 static const struct ctl_usage_item force[] = {
-	{"force", 0, "NODE",
+	{"force", QR_OPTION_COLLECTS, "NODE",
 	 "make the change without a quorum, or with a node that does not answer or lacks room: "
 	 "NODE is the one added or removed; can be repeated",
 	 CTL_AT_OWN(change.force), read_forced},

@@ -88,7 +88,7 @@ const struct ctl_usage_item ctl_own_items[] = {
 	 CTL_AT_OWN(bond), NULL},
 	{"address", 0, "IP/BITS", "on that card", CTL_AT_OWN(address), NULL},
 	{"rack", 0, "NAME", "its rack or availability zone", CTL_AT_OWN(rack), NULL},
-	{"set", 0, "SECTION.KEY=VALUE",
+	{"set", QR_OPTION_COLLECTS, "SECTION.KEY=VALUE",
 	 "another key of this machine's configuration; 'node' is its own section; can be repeated",
 	 CTL_AT(body), read_setting},
 	{0},

@@ -56,7 +56,8 @@ static void read_directory(void *field, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"dir", 'd', "DIR", "data directory to look at; can be repeated", 0, read_directory},
+	{"dir", 'd' | QR_OPTION_COLLECTS, "DIR", "data directory to look at; can be repeated", 0,
+	 read_directory},
 	{"profile", 0, "dev|lab|bare-metal", "the profile to judge by; default dev", CTL_AT(name),
 	 read_profile},
 	{"network", 0, NULL, "test the network between the running nodes instead",

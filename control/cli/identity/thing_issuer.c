@@ -59,8 +59,8 @@ static void read_keys(void *body, char *file, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"map", 0, "VALUE=ROLE", "map a value of that claim to a role; can be repeated",
-	 CTL_AT(body), read_mapping},
+	{"map", QR_OPTION_COLLECTS, "VALUE=ROLE",
+	 "map a value of that claim to a role; can be repeated", CTL_AT(body), read_mapping},
 	{"keys", 0, "FILE", "its public keys as a JWKS, instead of fetching any", CTL_AT(body),
 	 read_keys},
 	{"secret-file", 0, "FILE", "its secret for HS256, instead of keys", CTL_AT(file), NULL},

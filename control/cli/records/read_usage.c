@@ -250,8 +250,9 @@ static void check(void *context, const struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"partition", 'p', "P,...", "only these partitions, such as 0,2 or 4-7; can be repeated",
-	 CTL_AT_OWN(reading), read_partitions},
+	{"partition", 'p' | QR_OPTION_COLLECTS, "P,...",
+	 "only these partitions, such as 0,2 or 4-7; can be repeated", CTL_AT_OWN(reading),
+	 read_partitions},
 	{"from", 0, "OFFSET|start|end", "where to start; default start, the first record kept",
 	 CTL_AT_OWN(reading), read_from},
 	{"last", 0, "N", "start at the N newest records", CTL_AT_OWN(reading), read_last},
@@ -274,7 +275,7 @@ static const struct ctl_usage_item items[] = {
 	{"retry", 0, "SECONDS|forever", CTL_CONNECTION_RETRY_HELP, CTL_AT(retry),
 	 ctl_connection_read_retry},
 	{"count", 'n', "N", "stop after N records", CTL_AT_OWN(count), ctl_usage_number},
-	{"show", 0, "COLUMNS",
+	{"show", QR_OPTION_COLLECTS, "COLUMNS",
 	 "print these before each value, each followed by a tab; can be repeated",
 	 CTL_AT_OWN(reading), read_columns},
 	{"offsets", 0, NULL, "the same as --show offset", CTL_AT_OWN(offsets), NULL},

@@ -56,8 +56,8 @@ static void read_header(void *body, char *text, struct argp_state *state)
 static const struct ctl_usage_item items[] = {
 	{NULL, 0, "[PATH]", NULL, CTL_AT_OWN(path), NULL},
 	{"method", 'X', "METHOD", "default GET; with a body POST", CTL_AT_OWN(method), NULL},
-	{"header", 'H', "'NAME: VALUE'", "send this header; may be repeated", CTL_AT(body),
-	 read_header},
+	{"header", 'H' | QR_OPTION_COLLECTS, "'NAME: VALUE'", "send this header; may be repeated",
+	 CTL_AT(body), read_header},
 	{"data", 'd', "TEXT", "send this as the body", CTL_AT_OWN(data), NULL},
 	{"file", 'f', "FILE", "send this file; '-' is standard input", CTL_AT(file), NULL},
 	{"include", 'i', NULL, "print the status and the headers first", CTL_AT_OWN(shows_head),

@@ -37,7 +37,8 @@ static void read_health(void *body, char *text, struct argp_state *state)
 }
 
 static const struct ctl_usage_item items[] = {
-	{"tag", 0, "TAG", "only instances with this tag; may be repeated", CTL_AT(body), read_tag},
+	{"tag", QR_OPTION_COLLECTS, "TAG", "only instances with this tag; may be repeated",
+	 CTL_AT(body), read_tag},
 	{"zone", 0, "ZONE", "only instances in this zone", CTL_AT(body), read_zone},
 	{"health", 0, "passing|critical|any", "only such instances; default any", CTL_AT(body),
 	 read_health},

@@ -85,7 +85,7 @@ const struct ctl_usage_item *ctl_usage_word(const struct ctl_usage *usage, unsig
 
 static int key_of(const struct ctl_usage_item *option, size_t number)
 {
-	return option->letter != 0 ? option->letter : KEY_FIRST + (int)number;
+	return ctl_usage_letter(option) != 0 ? ctl_usage_letter(option) : KEY_FIRST + (int)number;
 }
 
 static const struct ctl_usage_item *find_option(const struct ctl_usage *usage, int key)
@@ -172,6 +172,7 @@ void ctl_usage_read(const struct ctl_usage *usage, int argc, char **argv, void *
 			(struct argp_option){.name = item->name,
 					     .key = item->name != NULL ? key_of(item, i) : 0,
 					     .arg = item->value,
+					     .flags = item->letter & QR_OPTION_COLLECTS,
 					     .doc = item->help};
 	}
 	options[count++] = (struct argp_option){.key = 'h', .flags = OPTION_HIDDEN, .group = -1};

@@ -5,6 +5,8 @@
 #ifndef CTL_BASE_USAGE_H
 #define CTL_BASE_USAGE_H
 
+#include "consensus/base/option.h"
+
 #include <argp.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -14,17 +16,22 @@ typedef void ctl_usage_reader(void *field, char *text, struct argp_state *state)
 
 /**
  * An option, or a word of the line; with `help` alone, the heading of the options that follow.
- * The help of an option that collects several values must say "be repeated" (base/option.h).
  */
 struct ctl_usage_item {
 	const char *name; /* of the option; NULL: it is a word, and words come in this order */
-	int letter;	  /* of its short form; 0: there is none */
+	int letter; /* of its short form, or 0; plus QR_OPTION_COLLECTS if it collects values */
 	const char
 		*value;	  /* as the help shows it, "NODE..." for several words; NULL: it has none */
 	const char *help; /* of a word: what is said where it is missing; NULL: it may be */
 	size_t offset;	  /* of the field */
 	ctl_usage_reader *read; /* NULL: a text as it is, or, without a value, a bool */
 };
+
+/** The letter of the short form; 0 if there is none. */
+static inline int ctl_usage_letter(const struct ctl_usage_item *item)
+{
+	return item->letter & ~QR_OPTION_COLLECTS;
+}
 
 #define CTL_USAGE_PARTS 9
 
