@@ -563,9 +563,9 @@ static void advance(struct ctl_cleaner_round *round)
 static void fail(struct ctl_cleaner_round *round, enum qr_error error)
 {
 	close_producer(round);
-	/* A member lacks log format 4, or the leader does not even know a packed piece. */
+	/* A leader of 0.5.0 does not switch to log format 4 while a member is down. */
 	if (round->phase == SENDING && round->base.is_packed && round->result != QR_AGAIN &&
-	    round->result != QR_NO_SPACE && (error == QR_UNSUPPORTED || error == QR_MALFORMED)) {
+	    round->result != QR_NO_SPACE && error == QR_UNSUPPORTED) {
 		round->base.is_packed = false;
 		write_if_small(round, round->plain_bytes);
 		return;

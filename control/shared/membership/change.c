@@ -122,13 +122,6 @@ static void take_answer(struct ctl_member_changes *change, struct ctl_member_wor
 				    "'quorate member list %s' shows what there is",
 				    from, ctl_units_nodes(step->target.voters).text,
 				    change->order->log));
-	} else if (status == QR_UNSUPPORTED) {
-		fail(change, work,
-		     ctl_member_report_say(step->nodes,
-					   "[node|one of nodes] %s runs a release that "
-					   "is too old for this log: upgrade it, and "
-					   "repeat the command",
-					   ctl_units_nodes(step->nodes).text));
 	} else if (status == QR_STALE) {
 		ctl_heap_set(&work->cause, "its members keep changing: check whether another "
 					   "operator is changing them");

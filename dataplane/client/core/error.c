@@ -55,7 +55,7 @@ static const struct {
 			       "check the log's name and the partition with 'quorate status'"},
 	[QUORATE_NO_DIRECT_IO] = {"the file system does not support O_DIRECT", NULL},
 	[QUORATE_PORT_TAKEN] = {"the address is already in use", NULL},
-	[QUORATE_UNSUPPORTED] = {"the operation is not supported", "upgrade all nodes"},
+	[QUORATE_UNSUPPORTED] = {"the operation is not supported", "start and upgrade all nodes"},
 	[QUORATE_NO_SPACE] = {"the cluster's disks are full",
 			      "free space on the nodes, or shorten the log's retention"},
 	[QUORATE_NO_MEMORY] = {"out of memory", "use smaller buffers, or raise the memory limit"},

@@ -191,9 +191,6 @@ static int explain(const struct quorate_query *query, enum qr_error error)
 			"when it has ended";
 	} else if (error == QR_CONFIG) {
 		cause = "a state machine needs those records: its snapshots trim the log";
-	} else if (error == QR_UNSUPPORTED) {
-		cause = "a replica is unreachable or too old, or an upgrade is not confirmed: "
-			"'quorate log trim --dry-run' names the obstacle";
 	} else {
 		return quorate_explain(query->client, (int)error, "trim", query->log);
 	}

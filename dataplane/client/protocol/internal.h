@@ -98,8 +98,7 @@ struct dp_producer {
 	uint64_t bytes_closed;
 	uint64_t refused;      /* this chunk ends the producer when it is first; DP_NEVER: none */
 	enum qr_error refusal; /* of that chunk */
-	struct wire_obstacle obstacle;
-	bool is_proven; /* the session has answered one of this producer's chunks */
+	bool is_proven;	       /* the session has answered one of this producer's chunks */
 	bool has_batches;
 	bool is_nonce_new;   /* the next session opens after the pending batch was begun */
 	uint64_t batch_lead; /* the latest batch's offset less its sequence; wraps */
@@ -354,8 +353,7 @@ void dp_producer_end(struct dp_producer *producer, enum qr_error error);
 /** The FENCE that goes with the producer's SESSION_OPEN. */
 struct wire_fence dp_conditions_request(const struct dp_producer *producer);
 /** Judge a reply to SESSION_OPEN. Returns true if the reply needs no further handling. */
-bool dp_conditions_intercept(struct dp_producer *producer, qr_node from,
-			     const struct wire_session_reply *reply);
+bool dp_conditions_intercept(struct dp_producer *producer, const struct wire_session_reply *reply);
 /* producer_send.c */
 void dp_producer_poll(struct dp_producer *producer, struct dp_client_turn *turn);
 qr_ns dp_producer_deadline(const struct dp_producer *producer);

@@ -165,8 +165,6 @@ struct dp_fence_claim dp_producer_fence(const struct dp_producer *producer);
  * refusals do: the network may deliver a copy of the datagram after the cause has ended.
  */
 uint64_t dp_producer_doubt_end(const struct dp_producer *producer);
-/** After QR_UNSUPPORTED, and in the completion that reports it: the cause. */
-struct wire_obstacle dp_producer_obstacle(const struct dp_producer *producer);
 /** The node that its successor should ask first. */
 qr_node dp_producer_leader(const struct dp_producer *producer);
 

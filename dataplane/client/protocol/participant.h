@@ -30,8 +30,6 @@ static inline void dp_transactor_note_failure(struct dp_participant *participant
 		return;
 	transactor->error = error == QR_EXPIRED || error == QR_STALE ? QR_ABORTED : error;
 	transactor->culprit = participant;
-	if (error == QR_UNSUPPORTED)
-		transactor->obstacle = dp_producer_obstacle(participant->producer);
 }
 
 #endif

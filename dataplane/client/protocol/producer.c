@@ -511,11 +511,6 @@ uint64_t dp_producer_expected(const struct dp_producer *producer)
 	return producer->expected;
 }
 
-struct wire_obstacle dp_producer_obstacle(const struct dp_producer *producer)
-{
-	return producer->obstacle;
-}
-
 qr_node dp_producer_leader(const struct dp_producer *producer)
 {
 	/* A timeout may be too short for the route to leave a dead node. */

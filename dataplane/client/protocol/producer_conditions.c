@@ -67,13 +67,11 @@ static qr_offset first_expected(struct dp_producer *producer)
 	return producer->open_count != 0 ? producer->open_expected : DP_NEVER;
 }
 
-static bool intercept_open(struct dp_producer *producer, qr_node from,
-			   const struct wire_session_reply *reply)
+static bool intercept_open(struct dp_producer *producer, const struct wire_session_reply *reply)
 {
 	qr_offset expected = first_expected(producer);
 
 	if (!reply->fence.is_present) {
-		producer->obstacle = (struct wire_obstacle){.node = from};
 		confirm_or_end(producer, QR_UNSUPPORTED);
 		return true;
 	}
@@ -100,17 +98,14 @@ static bool intercept_open(struct dp_producer *producer, qr_node from,
 	return true;
 }
 
-bool dp_conditions_intercept(struct dp_producer *producer, qr_node from,
-			     const struct wire_session_reply *reply)
+bool dp_conditions_intercept(struct dp_producer *producer, const struct wire_session_reply *reply)
 {
 	struct dp_fence_claim *claim = &producer->config.fence;
 
 	if (reply->status == QR_OK) {
 		return dp_conditions_request(producer).is_present &&
-		       intercept_open(producer, from, reply);
+		       intercept_open(producer, reply);
 	}
-	if (reply->status == QR_UNSUPPORTED)
-		producer->obstacle = reply->fence.obstacle;
 	if (reply->status != QR_FENCED || !reply->fence.is_present)
 		return false;
 	if (!changes_fence(claim))

@@ -95,11 +95,11 @@ void dp_producer_opened(struct dp_producer *producer, qr_node from,
 		return;
 	if (reply->status == QR_OK) {
 		if (!is_outdated(producer, reply->session) &&
-		    !dp_conditions_intercept(producer, from, reply))
+		    !dp_conditions_intercept(producer, reply))
 			opened(producer, from, reply);
 		return;
 	}
-	if (!from_target(producer, from) || dp_conditions_intercept(producer, from, reply))
+	if (!from_target(producer, from) || dp_conditions_intercept(producer, reply))
 		return;
 	if (reply->status == QR_NOT_LEADER) {
 		(void)dp_route_not_leader(client, &producer->route, from, reply->leader,
@@ -314,7 +314,6 @@ static void refused(struct dp_producer *producer, qr_node from,
 		return; /* of a copy that was answered meanwhile */
 	if (reply->status == QR_UNSUPPORTED &&
 	    dp_producer_chunk(producer, number)->kind >= WIRE_CHUNK_ATTRIBUTED) {
-		producer->obstacle = reply->refusal.obstacle;
 		stop_before(producer, number, QR_UNSUPPORTED);
 	} else if (reply->status == QR_CONFLICT || reply->status == QR_FENCED) {
 		if (reply->refusal.end > producer->known_end)

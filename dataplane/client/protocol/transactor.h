@@ -90,7 +90,6 @@ struct dp_transactor {
 	/* QR_OK: committed. QR_IN_DOUBT: not known. Any other: aborted, for this cause. */
 	enum qr_error error;
 	const struct dp_participant *culprit; /* of that error; may be NULL */
-	struct wire_obstacle obstacle;	      /* of QR_UNSUPPORTED */
 
 	struct wire_transaction_id id; /* of the present or latest transaction */
 	/* After the begin, an owner without a name may set an idempotency key: wire_key_claim. */

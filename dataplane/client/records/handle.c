@@ -204,13 +204,10 @@ void dp_handle_put(void *array, size_t size, size_t index, const void *own, size
 	memcpy(element, &size, sizeof(size));
 }
 
-int dp_handle_explain_obstacle(const struct dp_handle *handle, uint32_t partition,
-			       struct wire_obstacle obstacle)
+int dp_handle_explain_unsupported(const struct dp_handle *handle, uint32_t partition)
 {
-	return DP_REFUSE(
-		QR_UNSUPPORTED,
-		"partition %u of '%s' must switch its format for this request, and node %u %s",
-		partition, handle->log, obstacle.node,
-		obstacle.is_unreachable ? "does not answer: start or replace that node"
-					: "runs an older release: upgrade all nodes");
+	return DP_REFUSE(QR_UNSUPPORTED,
+			 "partition %u of '%s' does not support this request yet: start and "
+			 "upgrade all of its nodes",
+			 partition, handle->log);
 }

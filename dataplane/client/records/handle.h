@@ -63,8 +63,7 @@ int dp_handle_lack_memory(void);
 /** Write element `index` of a caller's array, whose elements have `size` bytes. */
 void dp_handle_put(void *array, size_t size, size_t index, const void *own, size_t own_bytes);
 
-/** Name the node that keeps a partition in an old format. Returns UNSUPPORTED. */
-int dp_handle_explain_obstacle(const struct dp_handle *handle, uint32_t partition,
-			       struct wire_obstacle obstacle);
+/** Set the reason for a leader's QR_UNSUPPORTED, and return that error. */
+int dp_handle_explain_unsupported(const struct dp_handle *handle, uint32_t partition);
 
 #endif

@@ -21,8 +21,7 @@ static int explain(const struct quorate_transactor *transactor,
 	const char *cause = NULL;
 
 	if (error == QR_UNSUPPORTED)
-		return dp_handle_explain_obstacle(handle, culprit->partition,
-						  transactor->machine.obstacle);
+		return dp_handle_explain_unsupported(handle, culprit->partition);
 	if (error == QR_FENCED && participant->has_refused) {
 		cause = participant->claim.name[0] != '\0' &&
 					participant != transactor->machine.keeper

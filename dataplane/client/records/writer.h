@@ -31,11 +31,10 @@ struct dp_sink {
 	uint32_t partition;
 	struct dp_location location;
 	struct dp_stubs pending;
-	int error;		       /* with which it has failed */
-	struct wire_obstacle obstacle; /* the cause of its last UNSUPPORTED */
-	qr_offset conflict_end;	       /* the partition's end at its last CONFLICT */
-	struct dp_fence_claim fence;   /* for the next machine */
-	enum wire_fencing changing; /* the TAKE or LIFT whose result the caller still waits for */
+	int error;		     /* with which it has failed */
+	qr_offset conflict_end;	     /* the partition's end at its last CONFLICT */
+	struct dp_fence_claim fence; /* for the next machine */
+	enum wire_fencing changing;  /* the TAKE or LIFT whose result the caller still waits for */
 };
 
 struct quorate_writer {

@@ -129,8 +129,6 @@ void dp_writer_note_sent(struct dp_sink *sink)
 void dp_writer_note_failure(struct dp_sink *sink, int error)
 {
 	sink->error = error;
-	if (error == QUORATE_UNSUPPORTED)
-		sink->obstacle = dp_producer_obstacle(sink->machine);
 	if (error == QUORATE_CONFLICT)
 		sink->conflict_end = dp_producer_known_end(sink->machine);
 	if (sink->writer->failed == NULL)
@@ -173,8 +171,7 @@ void dp_writer_note_done(void *context, uint64_t sequence, uint32_t count, qr_of
 int dp_writer_explain(const struct quorate_writer *writer, uint32_t partition, int error)
 {
 	if (error == QUORATE_UNSUPPORTED)
-		return dp_handle_explain_obstacle(&writer->handle, partition,
-						  writer->sinks[partition].obstacle);
+		return dp_handle_explain_unsupported(&writer->handle, partition);
 	if (error == QUORATE_CONFLICT) {
 		return DP_REFUSE(QR_CONFLICT,
 				 "partition %u ends at offset %" PRIu64

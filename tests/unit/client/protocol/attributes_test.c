@@ -80,8 +80,6 @@ static void a_refused_format_ends_the_producer_after_its_plain_records(void **st
 	assert_int_equal(done_ok, 1);
 	assert_int_equal(done_error, QR_UNSUPPORTED);
 	assert_int_equal(dp_producer_doubt_end(producer), 3); /* a late copy could be accepted */
-	assert_int_equal(dp_producer_obstacle(producer).node, fake->leader);
-	assert_false(dp_producer_obstacle(producer).is_unreachable);
 	assert_int_equal(fake->record_count, 1);
 	assert_int_equal(dp_producer_append_record(producer, &keyed, &sequence), QR_UNSUPPORTED);
 }
