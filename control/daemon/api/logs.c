@@ -51,15 +51,6 @@ static qr_nodes missing_of(const struct ctl_cluster *cluster, qr_group group, qr
 	return members;
 }
 
-static bool answers(const struct ctl_cluster *cluster, qr_node node)
-{
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (cluster->members[i].endpoint.node == node)
-			return ctl_cluster_present(&cluster->members[i]) > 0;
-	}
-	return false;
-}
-
 static void add_cause(char **text, const char *cause, qr_nodes nodes, const char *next)
 {
 	if (nodes != 0) {
@@ -74,15 +65,9 @@ static json_t *obstacle_json(const struct ctl_cluster *cluster, const char *log,
 			     qr_nodes missing)
 {
 	char *text = ctl_heap_print("%s/%u has no leader", ctl_names_show(log).text, partition);
-	qr_nodes silent = 0;
+	qr_nodes silent = missing & ~ctl_cluster_answering(cluster);
 	json_t *value;
 
-	for (qr_nodes left = missing; left != 0;) {
-		qr_node node = qr_nodes_take(&left);
-
-		if (!answers(cluster, node))
-			silent |= qr_nodes_of(node);
-	}
 	add_cause(&text, "no answer from", silent, "start quorated there");
 	add_cause(&text, "not opened on", missing & ~silent,
 		  "start quorate-controld there, or ask its /readyz why the node refuses");

@@ -36,7 +36,7 @@ static qr_nodes able_of(const struct ctl_round *round, const struct ctl_member_v
 
 	while (left != 0) {
 		qr_node node = qr_nodes_take(&left);
-		const struct wire_status_peer *peer = ctl_member_view_peer(view, node);
+		const struct wire_status_peer *peer = ctl_cluster_peer(view->leader, node);
 
 		if (node == view->leader->node ||
 		    (peer != NULL && peer->connected && peer->lag_bytes <= LAG_BYTES))

@@ -82,15 +82,20 @@ void ctl_cluster_add_node(struct ctl_cluster *cluster, const struct wire_endpoin
 		member->endpoint.cores = CTL_CLUSTER_CORES_MAX;
 }
 
-void ctl_cluster_drop_node(struct ctl_cluster *cluster, qr_node node)
+static void keep_members(struct ctl_cluster *cluster, qr_nodes nodes)
 {
 	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (cluster->members[i].endpoint.node != node)
+		if (qr_nodes_has(nodes, cluster->members[i].endpoint.node))
 			cluster->members[kept++] = cluster->members[i];
 	}
 	cluster->member_count = kept;
+}
+
+void ctl_cluster_drop_node(struct ctl_cluster *cluster, qr_node node)
+{
+	keep_members(cluster, ~qr_nodes_of(node));
 }
 
 static void take_log(struct ctl_cluster *cluster, const struct dp_log_config *log)
@@ -169,18 +174,6 @@ static qr_nodes hosts_of_unknown(const struct ctl_cluster *cluster)
 	return hosts;
 }
 
-/** Nodes that answer stay, whether they are described or not. */
-static void drop_members(struct ctl_cluster *cluster)
-{
-	uint32_t kept = 0;
-
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (ctl_cluster_present(&cluster->members[i]) != 0)
-			cluster->members[kept++] = cluster->members[i];
-	}
-	cluster->member_count = kept;
-}
-
 /*
  * One node that knows all is enough. A node that was started a moment ago may not know all logs:
  * while a replica was seen that nobody described, the others are heard. A node that is cut off may
@@ -217,7 +210,7 @@ static void take_account(struct inquiry *inquiry, const struct account *account)
 	if (replaces) {
 		cluster->version = account->version;
 		cluster->partition_count = 0;
-		drop_members(cluster);
+		keep_members(cluster, ctl_cluster_answering(cluster)); /* described or not */
 	}
 	for (uint32_t i = 0; replaces && i < account->node_count; i++) {
 		struct wire_endpoint node = account->nodes[i];
@@ -676,25 +669,37 @@ uint32_t ctl_cluster_count_groups(const struct ctl_cluster *cluster)
 	return count;
 }
 
+qr_nodes ctl_cluster_nodes(const struct ctl_cluster *cluster)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		nodes |= qr_nodes_of(cluster->members[i].endpoint.node);
+	return nodes;
+}
+
+qr_nodes ctl_cluster_answering(const struct ctl_cluster *cluster)
+{
+	qr_nodes nodes = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (ctl_cluster_present(&cluster->members[i]) != 0)
+			nodes |= qr_nodes_of(cluster->members[i].endpoint.node);
+	}
+	return nodes;
+}
+
 bool ctl_cluster_is_silent(const struct ctl_cluster *cluster)
 {
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (ctl_cluster_present(&cluster->members[i]) > 0)
-			return false;
-	}
-	return true;
+	return ctl_cluster_answering(cluster) == 0;
 }
 
 /* Logs are created through the control log, so nodes without its quorum may have missed one. */
 bool ctl_cluster_lists_all_logs(const struct ctl_cluster *cluster)
 {
 	const struct qr_configuration *control = ctl_cluster_members(cluster, 0);
-	qr_nodes present = 0;
+	qr_nodes present = ctl_cluster_answering(cluster);
 
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (ctl_cluster_present(&cluster->members[i]) != 0)
-			present |= qr_nodes_of(cluster->members[i].endpoint.node);
-	}
 	if (present == 0 || !cluster->is_described)
 		return false;
 	if (control == NULL)
@@ -779,30 +784,48 @@ bool ctl_cluster_can_store(const struct ctl_cluster *cluster, const struct ctl_r
 	       (member == NULL || member->delays.disk == WIRE_DISK_WORKS);
 }
 
-bool ctl_cluster_misses(const struct ctl_replica *replica, qr_node node)
+const struct wire_status_peer *ctl_cluster_peer(const struct ctl_replica *replica, qr_node node)
 {
-	for (uint32_t i = 0; i < replica->group.peer_count; i++) {
+	for (uint32_t i = 0; replica != NULL && i < replica->group.peer_count; i++) {
 		if (replica->group.peers[i].node == node)
-			return !replica->group.peers[i].connected;
+			return &replica->group.peers[i];
 	}
-	return false;
+	return NULL;
 }
 
-const struct ctl_replica *ctl_cluster_leader(const struct ctl_cluster *cluster, qr_group group)
+bool ctl_cluster_misses(const struct ctl_replica *replica, qr_node node)
+{
+	const struct wire_status_peer *peer = ctl_cluster_peer(replica, node);
+
+	return peer != NULL && !peer->connected;
+}
+
+const struct ctl_replica *ctl_cluster_claimant(const struct ctl_cluster *cluster, qr_group group)
 {
 	const struct ctl_replica *leader = NULL;
-	qr_nodes followers = 0;
 
 	CTL_FOR_REPLICAS (replica, cluster, group) {
 		if (replica->group.role == CTL_ROLE_LEADER &&
 		    (leader == NULL || replica->group.term > leader->group.term))
 			leader = replica;
 	}
+	return leader;
+}
+
+bool ctl_cluster_follows(const struct ctl_replica *replica, const struct ctl_replica *leader)
+{
+	return replica->group.leader == leader->node && replica->group.term == leader->group.term;
+}
+
+const struct ctl_replica *ctl_cluster_leader(const struct ctl_cluster *cluster, qr_group group)
+{
+	const struct ctl_replica *leader = ctl_cluster_claimant(cluster, group);
+	qr_nodes followers = 0;
+
 	if (leader == NULL)
 		return NULL;
 	CTL_FOR_REPLICAS (replica, cluster, group) {
-		if (replica->group.term == leader->group.term &&
-		    replica->group.leader == leader->node)
+		if (ctl_cluster_follows(replica, leader))
 			followers |= qr_nodes_of(replica->node);
 	}
 	/* a leader that was cut off may still believe in itself: a quorum decides */
@@ -840,7 +863,7 @@ const struct qr_configuration *ctl_cluster_members(const struct ctl_cluster *clu
 
 const struct wire_health_peer *ctl_cluster_follower(const struct ctl_replica *leader, qr_node node)
 {
-	for (uint32_t i = 0; i < leader->health.peer_count; i++) {
+	for (uint32_t i = 0; leader != NULL && i < leader->health.peer_count; i++) {
 		if (leader->health.peers[i].node == node)
 			return &leader->health.peers[i];
 	}
@@ -850,16 +873,13 @@ const struct wire_health_peer *ctl_cluster_follower(const struct ctl_replica *le
 uint64_t ctl_cluster_lag(const struct ctl_replica *leader, qr_node node)
 {
 	const struct wire_health_peer *follower = ctl_cluster_follower(leader, node);
+	const struct wire_status_peer *peer = ctl_cluster_peer(leader, node);
 
 	if (leader->node == node)
 		return 0;
 	if (follower != NULL)
 		return follower->lag_bytes;
-	for (uint32_t i = 0; i < leader->group.peer_count; i++) {
-		if (leader->group.peers[i].node == node)
-			return leader->group.peers[i].lag_bytes;
-	}
-	return WIRE_LAG_UNKNOWN;
+	return peer != NULL ? peer->lag_bytes : WIRE_LAG_UNKNOWN;
 }
 
 const char *ctl_cluster_role(const struct ctl_cluster *cluster, const struct ctl_replica *replica)

@@ -104,6 +104,9 @@ uint32_t ctl_cluster_present(const struct ctl_member *member);
 enum wire_network ctl_cluster_network(const struct ctl_member *member);
 /** True if the member answers, but says that one of its cores reaches no peer. */
 bool ctl_cluster_is_cut_off(const struct ctl_member *member);
+qr_nodes ctl_cluster_nodes(const struct ctl_cluster *cluster);
+/** The nodes of which at least one core has answered. */
+qr_nodes ctl_cluster_answering(const struct ctl_cluster *cluster);
 /** Whether no node answers. Logs that were made while they ran are not known then. */
 bool ctl_cluster_is_silent(const struct ctl_cluster *cluster);
 /** True if enough nodes have answered to conclude that a log which is not listed does not exist. */
@@ -136,8 +139,14 @@ const struct ctl_replica *ctl_cluster_replica(const struct ctl_cluster *cluster,
 					      qr_node node);
 /** False if the replica's store has a problem, or its node's disk stalls or fails. */
 bool ctl_cluster_can_store(const struct ctl_cluster *cluster, const struct ctl_replica *replica);
+/** What a replica reports of another node. Returns NULL if it does not, or is NULL itself. */
+const struct wire_status_peer *ctl_cluster_peer(const struct ctl_replica *replica, qr_node node);
 /** True if the replica reports that it has no contact with this node. */
 bool ctl_cluster_misses(const struct ctl_replica *replica, qr_node node);
+/** The replica that claims to lead in the highest term, even if it is cut off; or NULL. */
+const struct ctl_replica *ctl_cluster_claimant(const struct ctl_cluster *cluster, qr_group group);
+/** True if the replica itself reports this leader, in the same term. */
+bool ctl_cluster_follows(const struct ctl_replica *replica, const struct ctl_replica *leader);
 /** The replica that leads the group, as a commit quorum of its voters says; NULL: none. */
 const struct ctl_replica *ctl_cluster_leader(const struct ctl_cluster *cluster, qr_group group);
 /**
@@ -146,7 +155,7 @@ const struct ctl_replica *ctl_cluster_leader(const struct ctl_cluster *cluster, 
  */
 const struct qr_configuration *ctl_cluster_members(const struct ctl_cluster *cluster,
 						   qr_group group);
-/** What the group's leader knows of a member; NULL: it did not say. */
+/** What the group's leader knows of a member; NULL: it did not say, or is NULL itself. */
 const struct wire_health_peer *ctl_cluster_follower(const struct ctl_replica *leader, qr_node node);
 /** How much of the log the member lacks, as its leader knows; or WIRE_LAG_UNKNOWN. */
 uint64_t ctl_cluster_lag(const struct ctl_replica *leader, qr_node node);

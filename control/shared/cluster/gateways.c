@@ -99,8 +99,7 @@ static void take_census(struct census *census, const struct dp_config *config,
 {
 	qr_ns until_ns = ctl_clock_now() + PATIENCE_NS;
 
-	for (uint32_t i = 0; i < cluster->member_count; i++)
-		census->nodes |= qr_nodes_of(cluster->members[i].endpoint.node) & ~qr_nodes_of(0);
+	census->nodes = ctl_cluster_nodes(cluster) & ~qr_nodes_of(0);
 	for (qr_node node = 0; node <= QR_NODE_MAX; node++)
 		census->probes[node].fd = -1;
 	for (uint32_t n = 0; n < config->node_count; n++)

@@ -308,11 +308,7 @@ static bool find_lone_founder(const struct ctl_cluster *cluster,
 	replica = ctl_cluster_replica(cluster, partition->group, node);
 	if (replica == NULL || !is_founding(replica))
 		return false;
-	awaited = awaited_by(cluster, node);
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (ctl_cluster_present(&cluster->members[i]) > 0)
-			awaited &= ~qr_nodes_of(cluster->members[i].endpoint.node);
-	}
+	awaited = awaited_by(cluster, node) & ~ctl_cluster_answering(cluster);
 	if (awaited == 0) {
 		ctl_findings_add(findings,
 				 "%s/%u is new: its node is contacting the others; try again",
@@ -631,8 +627,7 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 static bool needs_no_vote(const struct ctl_cluster *cluster, const struct ctl_replica *replica)
 {
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, replica->group.group);
-	const struct wire_health_peer *peer =
-		leader != NULL ? ctl_cluster_follower(leader, replica->node) : NULL;
+	const struct wire_health_peer *peer = ctl_cluster_follower(leader, replica->node);
 
 	if (leader != NULL &&
 	    !qr_nodes_has(qr_configuration_members(&leader->group.configuration), replica->node))
@@ -782,7 +777,7 @@ static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findi
 /** The node with the fewest foreign peers speaks for the cluster, unless they are the majority. */
 static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
-	qr_nodes answering = 0;
+	qr_nodes answering = ctl_cluster_answering(cluster);
 	qr_nodes foreign = 0;
 	qr_nodes others;
 	qr_node witness = 0;
@@ -790,8 +785,6 @@ static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings 
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		const struct ctl_member *member = &cluster->members[i];
 
-		if (ctl_cluster_present(member) != 0)
-			answering |= qr_nodes_of(member->endpoint.node);
 		if (member->foreign != 0 &&
 		    (foreign == 0 || qr_nodes_count(member->foreign) < qr_nodes_count(foreign))) {
 			witness = member->endpoint.node;

@@ -153,8 +153,7 @@ static json_t *node_object(const struct ctl_cluster *cluster, const struct ctl_m
 /* As the leader says; null: there is none, or it does not say. */
 static json_t *follows(qr_node node, const struct ctl_replica *leader)
 {
-	const struct wire_health_peer *follower =
-		leader == NULL ? NULL : ctl_cluster_follower(leader, node);
+	const struct wire_health_peer *follower = ctl_cluster_follower(leader, node);
 
 	if (leader != NULL && leader->node == node)
 		return json_true();
@@ -342,7 +341,7 @@ json_t *ctl_status_groups_json(const struct ctl_cluster *cluster, bool brief)
 		qr_group group = cluster->replicas[i].group.group;
 
 		if (ctl_cluster_partition(cluster, group) == NULL &&
-		    (i == 0 || cluster->replicas[i - 1].group.group != group))
+		    ctl_cluster_begins_group(cluster, i))
 			ctl_json_append(array, ctl_status_group_json(cluster, group, brief));
 	}
 	return array;

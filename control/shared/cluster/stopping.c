@@ -32,8 +32,7 @@ static bool is_out(const struct ctl_cluster *cluster, qr_group group,
 		   const struct ctl_replica *leader, qr_node node)
 {
 	const struct ctl_replica *replica = ctl_cluster_replica(cluster, group, node);
-	const struct wire_health_peer *follower =
-		leader != NULL ? ctl_cluster_follower(leader, node) : NULL;
+	const struct wire_health_peer *follower = ctl_cluster_follower(leader, node);
 
 	if (replica != NULL)
 		return replica->group.condition == QR_POISONED;

@@ -52,8 +52,7 @@ static enum ctl_verdict judge_follower(const struct ctl_replica *leader,
 {
 	const struct wire_health_peer *follower = ctl_cluster_follower(leader, replica->node);
 	bool is_heard = !ctl_cluster_misses(leader, replica->node);
-	bool hears =
-		replica->group.leader == leader->node && replica->group.term == leader->group.term;
+	bool hears = ctl_cluster_follows(replica, leader);
 
 	if (follower != NULL && !follower->follows)
 		return is_heard && hears ? CTL_VERDICT_STUCK : CTL_VERDICT_CUT_OFF;

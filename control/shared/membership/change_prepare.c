@@ -13,14 +13,10 @@
 char *ctl_member_change_obstacle(const struct ctl_member_changes *change)
 {
 	const struct ctl_change *goal = &change->order->change;
-	qr_nodes known = 0;
-	qr_nodes strangers;
+	qr_nodes strangers = goal->nodes & ~ctl_cluster_nodes(change->cluster);
 
 	if (!ctl_member_plan_takes_in(goal))
 		return NULL;
-	for (uint32_t i = 0; i < change->cluster->member_count; i++)
-		known |= qr_nodes_of(change->cluster->members[i].endpoint.node);
-	strangers = goal->nodes & ~known;
 	if (strangers != 0) {
 		return ctl_member_report_say(
 			strangers, "there [is no node|are no nodes] %s: %s",

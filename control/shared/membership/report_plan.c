@@ -25,7 +25,7 @@ static json_t *behind_of(const struct ctl_member_view *view, const struct ctl_me
 
 	while (left != 0) {
 		const struct wire_status_peer *peer =
-			ctl_member_view_peer(view, qr_nodes_take(&left));
+			ctl_cluster_peer(view->leader, qr_nodes_take(&left));
 
 		if (peer != NULL && peer->lag_bytes > LAG_BYTES)
 			ctl_json_append(behind, CTL_OBJECT(BEHIND));

@@ -43,7 +43,7 @@ static json_t *member_json(const struct ctl_cluster *cluster, const struct ctl_m
 			   qr_node node)
 {
 	const struct qr_configuration *configuration = &view->members.configuration;
-	const struct wire_status_peer *peer = ctl_member_view_peer(view, node);
+	const struct wire_status_peer *peer = ctl_cluster_peer(view->leader, node);
 	bool leads = view->leader != NULL && view->leader->node == node;
 	bool member = qr_nodes_has(qr_configuration_members(configuration), node);
 	bool told = member && peer != NULL;

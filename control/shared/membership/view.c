@@ -19,21 +19,18 @@ static bool is_wanted(const struct wire_partition *partition, const char *log, u
 bool ctl_member_view_address(const struct ctl_cluster *cluster, qr_group group, qr_node node,
 			     struct dp_ask *ret_ask)
 {
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		const struct wire_endpoint *endpoint = &cluster->members[i].endpoint;
+	const struct ctl_member *member = ctl_cluster_member(cluster, node);
 
-		if (endpoint->node != node || endpoint->cores == 0)
-			continue;
-		*ret_ask = (struct dp_ask){
-			.ip = endpoint->ip,
-			.port = (uint16_t)(endpoint->port + group % endpoint->cores),
-			.node = node,
-			.type = WIRE_MEMBERS,
-			.group = group,
-		};
-		return true;
-	}
-	return false;
+	if (member == NULL || member->endpoint.cores == 0)
+		return false;
+	*ret_ask = (struct dp_ask){
+		.ip = member->endpoint.ip,
+		.port = (uint16_t)(member->endpoint.port + group % member->endpoint.cores),
+		.node = node,
+		.type = WIRE_MEMBERS,
+		.group = group,
+	};
+	return true;
 }
 
 /* ---- what they say ---- */
@@ -59,35 +56,20 @@ static void find_members(const struct ctl_cluster *cluster, struct ctl_member_vi
 	}
 }
 
-static void find_leader(const struct ctl_cluster *cluster, struct ctl_member_view *view)
-{
-	CTL_FOR_REPLICAS (replica, cluster, view->group) {
-		if (replica->group.role == CTL_ROLE_LEADER &&
-		    (view->leader == NULL || replica->group.term > view->leader->group.term))
-			view->leader = replica;
-	}
-}
-
-/* By its own word. */
-static bool follows_leader(const struct ctl_member_view *view, const struct ctl_replica *replica)
-{
-	return replica->group.leader == view->leader->node &&
-	       replica->group.term == view->leader->group.term;
-}
-
 /*
  * Whether the leader hears it. A leader that tells of fewer than it could tells of all that it
  * knows: who is not among them is not in the configuration that it was started with.
  */
 static bool is_heard(const struct ctl_member_view *view, const struct ctl_replica *replica)
 {
-	const struct wire_status_peer *peer = ctl_member_view_peer(view, replica->node);
+	const struct wire_status_peer *peer = ctl_cluster_peer(view->leader, replica->node);
 
 	if (view->leader == NULL || view->leader->node == replica->node)
 		return true;
 	if (peer != NULL)
 		return peer->connected;
-	return view->leader->group.peer_count >= WIRE_STATUS_PEERS && follows_leader(view, replica);
+	return view->leader->group.peer_count >= WIRE_STATUS_PEERS &&
+	       ctl_cluster_follows(replica, view->leader);
 }
 
 static void find_up(const struct ctl_cluster *cluster, struct ctl_member_view *view)
@@ -132,6 +114,7 @@ static void start_views(const struct ctl_cluster *cluster, const char *log, uint
 		views->views[views->count++] = (struct ctl_member_view){
 			.group = from->group,
 			.hosts = from->replicas,
+			.leader = ctl_cluster_claimant(cluster, from->group),
 		};
 	}
 }
@@ -145,7 +128,6 @@ enum ctl_exit ctl_member_view_look(struct ctl_cluster *cluster, const char *log,
 		return result;
 	start_views(cluster, log, partition, views);
 	for (uint32_t i = 0; i < views->count; i++) {
-		find_leader(cluster, &views->views[i]);
 		find_members(cluster, &views->views[i]);
 		find_up(cluster, &views->views[i]);
 	}
@@ -167,20 +149,10 @@ bool ctl_member_view_is_certain(const struct ctl_cluster *cluster,
 
 /* ---- of one member ---- */
 
-const struct wire_status_peer *ctl_member_view_peer(const struct ctl_member_view *view,
-						    qr_node node)
-{
-	for (uint32_t i = 0; view->leader != NULL && i < view->leader->group.peer_count; i++) {
-		if (view->leader->group.peers[i].node == node)
-			return &view->leader->group.peers[i];
-	}
-	return NULL;
-}
-
 qr_index ctl_member_view_match(const struct ctl_cluster *cluster,
 			       const struct ctl_member_view *view, qr_node node)
 {
-	const struct wire_status_peer *peer = ctl_member_view_peer(view, node);
+	const struct wire_status_peer *peer = ctl_cluster_peer(view->leader, node);
 	const struct ctl_replica *replica = ctl_cluster_replica(cluster, view->group, node);
 
 	if (view->leader == NULL)
@@ -189,5 +161,7 @@ qr_index ctl_member_view_match(const struct ctl_cluster *cluster,
 		return view->leader->group.durable;
 	if (peer != NULL)
 		return peer->connected ? peer->match : 0;
-	return replica != NULL && follows_leader(view, replica) ? replica->group.durable : 0;
+	return replica != NULL && ctl_cluster_follows(replica, view->leader)
+		       ? replica->group.durable
+		       : 0;
 }

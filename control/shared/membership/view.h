@@ -69,10 +69,6 @@ static inline bool ctl_member_view_is_irreplaceable(const struct ctl_member_view
 bool ctl_member_view_is_certain(const struct ctl_cluster *cluster,
 				const struct ctl_member_view *view);
 
-/** What the leader says of a member; NULL: nothing. */
-const struct wire_status_peer *ctl_member_view_peer(const struct ctl_member_view *view,
-						    qr_node node);
-
 /**
  * Up to where a member has the log on stable media, as the leader says, or as it says itself if it
  * follows this leader: a leader tells of eight. 0: not known, or the leader does not hear it.
