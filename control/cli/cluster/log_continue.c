@@ -90,7 +90,6 @@ static void take_answer(struct dp_ask *ask, const struct dp_answer *answer)
 
 static void complain_of(const struct ctl_cluster *cluster, const struct waiter *waiter)
 {
-	char *name = ctl_health_group_name(cluster, waiter->group);
 	const char *cause = "has changed meanwhile: repeat the command";
 
 	if (waiter->status == QR_DENIED) {
@@ -99,8 +98,8 @@ static void complain_of(const struct ctl_cluster *cluster, const struct waiter *
 	} else if (waiter->status == QR_TIMED_OUT) {
 		cause = "does not answer: repeat the command";
 	}
-	ctl_complain("%s on node %u %s", name, waiter->node, cause);
-	free(name);
+	ctl_complain("%s on node %u %s", ctl_health_group_name(cluster, waiter->group).text,
+		     waiter->node, cause);
 }
 
 /** Returns false after printing the first refusal. */

@@ -86,25 +86,24 @@ static void print(const struct ctl_cluster *cluster, const struct ctl_member_vie
 /* What is uncertain, or not at its end. */
 static enum ctl_exit remark(const struct ctl_cluster *cluster, const struct ctl_member_view *view)
 {
-	char *name = ctl_health_group_name(cluster, view->group);
+	struct ctl_group_name name = ctl_health_group_name(cluster, view->group);
 	enum ctl_exit result = CTL_EXIT_OK;
 
 	if (view->source == 0) {
 		char *text = ctl_member_report_unknown(cluster, view);
 
-		ctl_complain("%s: %s", name, text);
+		ctl_complain("%s: %s", name.text, text);
 		free(text);
 		result = CTL_EXIT_UNHEALTHY;
 	} else if (!ctl_member_view_is_led(view)) {
 		ctl_complain("%s: no leader answers; this is what node %u knows, from entry %llu, "
 			     "and there may be newer: 'quorate status' lists the unreachable nodes",
-			     name, view->source, (unsigned long long)view->members.index);
+			     name.text, view->source, (unsigned long long)view->members.index);
 		result = CTL_EXIT_UNHEALTHY;
 	} else if (!view->members.committed ||
 		   qr_configuration_is_joint(&view->members.configuration)) {
-		ctl_complain("%s: a change is under way: list again", name);
+		ctl_complain("%s: a change is under way: list again", name.text);
 	}
-	free(name);
 	return result;
 }
 

@@ -141,11 +141,10 @@ static json_t *replica_row(const struct ctl_cluster *cluster, qr_group group, qr
 			   const struct ctl_replica *replica)
 {
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
-	char *name = ctl_health_group_name(cluster, group);
-	json_t *row = json_pack("{s:s, s:I, s:i, s:s}", "log", name, "group", (json_int_t)group,
-				"node", node, "role", "away");
+	json_t *row =
+		json_pack("{s:s, s:I, s:i, s:s}", "log", ctl_health_group_name(cluster, group).text,
+			  "group", (json_int_t)group, "node", node, "role", "away");
 
-	free(name);
 	if (replica != NULL) {
 		(void)json_object_update_new(row, ctl_status_replica_json(cluster, replica));
 		(void)json_object_set_new(

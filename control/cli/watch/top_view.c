@@ -82,7 +82,7 @@ static unsigned print_nodes(const struct ctl_top_view *view, FILE *stream)
 
 struct line {
 	qr_group group;
-	char *name;
+	struct ctl_group_name name;
 	const struct ctl_replica *leader;
 	double rate;
 	uint64_t lag_bytes;
@@ -115,7 +115,7 @@ static struct line line_of(const struct ctl_top_view *view, qr_group group)
 	return line;
 }
 
-/* One a group; to be given up with their names. */
+/* One for each group. The caller frees them. */
 static struct line *lines_of(const struct ctl_top_view *view, uint32_t *ret_count)
 {
 	struct line *lines =
@@ -152,10 +152,10 @@ static json_t *line_row(const struct line *line)
 	const struct ctl_replica *leader = line->leader;
 
 	if (leader == NULL)
-		return json_pack("{s:s}", "log", line->name);
+		return json_pack("{s:s}", "log", line->name.text);
 	return json_pack(
-		"{s:s, s:i, s:f, s:I, s:o, s:I, s:I}", "log", line->name, "leader", leader->node,
-		"rate", line->rate, "lag", (json_int_t)line->lag_bytes, "slowest",
+		"{s:s, s:i, s:f, s:I, s:o, s:I, s:I}", "log", line->name.text, "leader",
+		leader->node, "rate", line->rate, "lag", (json_int_t)line->lag_bytes, "slowest",
 		line->slowest != 0 ? json_integer(line->slowest) : json_string("-"), "end",
 		(json_int_t)leader->group.end, "size", (json_int_t)leader->group.log_bytes);
 }
@@ -222,7 +222,5 @@ void ctl_top_view_print(const struct ctl_top_view *view, FILE *stream)
 		used += ctl_status_print_stages(view->cluster, false, stream, view->columns);
 	print_groups(view, lines, count, view->lines > used + 1 ? view->lines - used - 1 : 0,
 		     stream);
-	for (uint32_t i = 0; i < count; i++)
-		free(lines[i].name);
 	free(lines);
 }

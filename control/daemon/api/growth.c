@@ -195,14 +195,14 @@ void ctl_api_join(const struct ctl_http_call *call)
 
 #define SHIFT(X)                                                                                   \
 	X(WHOLE, group, "", voters->group)                                                         \
-	X(TEXT, partition, "Such as orders/0", name)                                               \
+	X(TEXT, partition, "Such as orders/0", ctl_health_group_name(cluster, voters->group).text) \
 	X(NODES, voters, "Now", voters->now)                                                       \
 	X(NODES, target, "Afterwards", voters->target)
 static const struct ctl_resource shift_resource = CTL_RESOURCE("Shift", SHIFT);
 
 #define UNFIT(X)                                                                                   \
 	X(WHOLE, group, "", voters->group)                                                         \
-	X(TEXT, partition, "Such as orders/0", name)                                               \
+	X(TEXT, partition, "Such as orders/0", ctl_health_group_name(cluster, voters->group).text) \
 	X(WHOLE, size_bytes, "What a replica takes", voters->footprint.size_bytes)                 \
 	X(NODES, nodes, "Those that lack the room", voters->unfit)
 static const struct ctl_resource unfit_resource = CTL_RESOURCE("UnfitReplica", UNFIT);
@@ -247,13 +247,11 @@ static json_t *plan_json(const struct ctl_rebalance_plan *plan, const struct ctl
 	ctl_placement_find_unfit(&plan->placement, plan->partitions, plan->count);
 	for (uint32_t i = 0; i < plan->count; i++) {
 		const struct ctl_voters *voters = &plan->partitions[i];
-		char *name = ctl_health_group_name(cluster, voters->group);
 
 		if (voters->target != voters->now)
 			ctl_json_append(groups, CTL_OBJECT(SHIFT));
 		if (voters->unfit != 0)
 			ctl_json_append(unfit, CTL_OBJECT(UNFIT));
-		free(name);
 	}
 	for (uint32_t i = 0; i < cluster->member_count; i++)
 		ctl_json_append(nodes, load_json(plan, cluster->members[i].endpoint.node));

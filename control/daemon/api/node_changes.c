@@ -209,23 +209,22 @@ void ctl_api_move_node(const struct ctl_http_call *call)
 static bool is_member(const struct ctl_http_call *call, qr_node node)
 {
 	const struct ctl_picture *picture = ctl_watch_take(call->daemon->watch);
-	char *name = NULL;
+	bool found = false;
 
-	for (uint32_t i = 0; i < picture->members.count && name == NULL; i++) {
+	for (uint32_t i = 0; i < picture->members.count && !found; i++) {
 		const struct ctl_member_view *view = &picture->members.views[i];
 
-		if (qr_nodes_has(qr_configuration_members(&view->members.configuration), node))
-			name = ctl_health_group_name(picture->cluster, view->group);
+		found = qr_nodes_has(qr_configuration_members(&view->members.configuration), node);
+		if (found) {
+			ctl_http_problem(call->answer, 409, "node-in-use",
+					 "drain it first, or remove it from those logs with "
+					 "'quorate member'",
+					 "node %u is a member of %s", node,
+					 ctl_health_group_name(picture->cluster, view->group).text);
+		}
 	}
 	ctl_watch_release(call->daemon->watch, picture);
-	if (name != NULL) {
-		ctl_http_problem(
-			call->answer, 409, "node-in-use",
-			"drain it first, or remove it from those logs with 'quorate member'",
-			"node %u is a member of %s", node, name);
-	}
-	free(name);
-	return name != NULL;
+	return found;
 }
 
 #define REMOVED(X) X(NODE, node, "", node) X(FLAG, removed, "Not in a dry run", !dry_run)

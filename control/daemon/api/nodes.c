@@ -141,7 +141,8 @@ void ctl_api_can_stop_node(const struct ctl_http_call *call)
 
 #define MOVE(X)                                                                                    \
 	X(WHOLE, group, "", view->group)                                                           \
-	X(TEXT, partition, "Such as orders/0", name)                                               \
+	X(TEXT, partition, "Such as orders/0",                                                     \
+	  ctl_health_group_name(picture->cluster, view->group).text)                               \
 	X(FLAG, leads, "Leadership is handed over", leads)                                         \
 	X(FLAG, learns, "The replica has no vote: it is removed, and no other node takes it",      \
 	  place.learns)                                                                            \
@@ -166,7 +167,6 @@ static json_t *drain_plan(struct ctl_daemon *daemon, const struct ctl_picture *p
 		const struct ctl_member_view *view = &picture->members.views[i];
 		bool leads = view->leader != NULL && view->leader->node == node;
 		struct ctl_drain_place place = {0};
-		char *name;
 
 		if (!ctl_drain_concerns(&round, view, node))
 			continue;
@@ -174,9 +174,7 @@ static json_t *drain_plan(struct ctl_daemon *daemon, const struct ctl_picture *p
 		    ctl_member_view_is_certain(picture->cluster, view))
 			place = ctl_drain_place(&round, view, node, 0);
 		ctl_drain_reserve(&round, view, place.to);
-		name = ctl_health_group_name(picture->cluster, view->group);
 		ctl_json_append(groups, CTL_OBJECT(MOVE));
-		free(name);
 	}
 	return CTL_OBJECT(DRAIN);
 }

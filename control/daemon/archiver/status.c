@@ -49,7 +49,7 @@ static json_t *explain_delay(const struct ctl_daemon *daemon, const struct ctl_a
 			     const struct ctl_cluster *cluster,
 			     const struct ctl_archive_progress *progress)
 {
-	char *name = ctl_health_group_name(cluster, progress->slowest);
+	struct ctl_group_name name = ctl_health_group_name(cluster, progress->slowest);
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, progress->slowest);
 	char *text = ctl_heap_print("ARCHIVE BEHIND: ");
 	json_t *problem;
@@ -66,16 +66,16 @@ static json_t *explain_delay(const struct ctl_daemon *daemon, const struct ctl_a
 			     "daemon beside the control log's leader",
 			     daemon->node);
 	} else if (leader == NULL) {
-		ctl_heap_add(&text, "%s has no leader; start its nodes, or delete the log", name);
+		ctl_heap_add(&text, "%s has no leader; start its nodes, or delete the log",
+			     name.text);
 	} else {
 		ctl_heap_add(&text,
 			     "%s is not uploaded yet; if that lasts, check the daemon of node %u "
 			     "and its bandwidth",
-			     name, leader->node);
+			     name.text, leader->node);
 	}
 	problem = ctl_json_string(text);
 	free(text);
-	free(name);
 	return problem;
 }
 
@@ -84,11 +84,12 @@ static void warn_of_recall(const struct ctl_daemon *daemon, const struct ctl_clu
 			   json_t *problems)
 {
 	char *failure = ctl_archiver_unreadable(daemon->archiver);
-	char *name = NULL;
+	struct ctl_group_name name = {""};
 
 	if (failure == NULL)
 		return;
-	for (const char *at = failure; name == NULL && (at = strstr(at, "logs/")) != NULL;) {
+	for (const char *at = failure;
+	     name.text[0] == '\0' && (at = strstr(at, "logs/")) != NULL;) {
 		at += strlen("logs/");
 		if (strspn(at, "0123456789abcdef") == 2 * sizeof(qr_group))
 			name = ctl_health_group_name(cluster, (qr_group)strtoul(at, NULL, 16));
@@ -96,8 +97,7 @@ static void warn_of_recall(const struct ctl_daemon *daemon, const struct ctl_clu
 	(void)json_array_append_new(
 		problems,
 		json_sprintf("ARCHIVE UNREADABLE on node %u, a moment ago: %s%s%s", daemon->node,
-			     name != NULL ? name : "", name != NULL ? ": " : "", failure));
-	free(name);
+			     name.text, name.text[0] != '\0' ? ": " : "", failure));
 	free(failure);
 }
 

@@ -138,26 +138,25 @@ static void begin_move(struct ctl_drain *drain, struct ctl_round *round,
 	qr_node to = place->to; /* 0: it has no vote there, and is only removed */
 	const struct wire_partition *partition =
 		ctl_cluster_partition(round->picture->cluster, view->group);
-	char *name = ctl_health_group_name(round->picture->cluster, view->group);
+	struct ctl_group_name name = ctl_health_group_name(round->picture->cluster, view->group);
 	qr_node noted = noted_newcomer(drain, round, view->group);
 
 	QR_ASSERT(!is_moving(drain, view->group));
 	if (to == 0) {
 		ctl_heap_set(&drain->text, "partitions; its replica of %s, a learner, is removed",
-			     name);
+			     name.text);
 		add_move(drain, partition, 0, drain->node);
 	} else if (noted != to && qr_nodes_has(view->members.configuration.learners, noted)) {
 		ctl_heap_set(&drain->text,
 			     "partitions; node %u could not take %s, and is removed from it", noted,
-			     name);
+			     name.text);
 		add_move(drain, partition, 0, noted);
 	} else {
-		ctl_heap_set(&drain->text, "partitions; %s goes to node %u", name, to);
+		ctl_heap_set(&drain->text, "partitions; %s goes to node %u", name.text, to);
 		add_move(drain, partition, to, drain->node);
 		ctl_notes_set(choice->notes, view->group, to, place->voters);
 		ctl_drain_reserve(round, view, to);
 	}
-	free(name);
 }
 
 /* Nobody can take it. If the node had to go first, the partition lacks a voter: that is a failure,

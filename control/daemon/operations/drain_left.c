@@ -186,7 +186,6 @@ static char *obstacle(const struct ctl_drain *drain, struct ctl_round *round,
 static char *wait_text(const struct ctl_drain *drain, struct ctl_round *round,
 		       const struct ctl_member_view *view)
 {
-	char *name = ctl_health_group_name(round->picture->cluster, view->group);
 	bool busy = ctl_round_has_group(round, view->group) &&
 		    ctl_member_view_is_certain(round->picture->cluster, view) &&
 		    ctl_drain_find_place(drain, round, view).busy;
@@ -194,10 +193,11 @@ static char *wait_text(const struct ctl_drain *drain, struct ctl_round *round,
 		busy ? ctl_heap_print(
 			       "another operation changes its members: GET /v1/operations shows it")
 		     : obstacle(drain, round, view);
-	char *text = ctl_heap_print("partitions; %s has to wait: %s", name, why);
+	char *text = ctl_heap_print(
+		"partitions; %s has to wait: %s",
+		ctl_health_group_name(round->picture->cluster, view->group).text, why);
 
 	free(why);
-	free(name);
 	return text;
 }
 
@@ -255,7 +255,7 @@ void ctl_drain_sum_up(struct ctl_drain *drain, const struct ctl_round *round)
 {
 	const char *why;
 	size_t length;
-	char *name;
+	struct ctl_group_name name;
 
 	if (drain->stay_count == 0) {
 		ctl_heap_set(&drain->text, "node %u leads nothing and is a member of nothing",
@@ -263,13 +263,13 @@ void ctl_drain_sum_up(struct ctl_drain *drain, const struct ctl_round *round)
 		return;
 	}
 	name = ctl_health_group_name(round->picture->cluster, drain->example);
-	length = strlen(name);
+	length = strlen(name.text);
 	why = drain->why;
-	if (strncmp(why, name, length) == 0 && strncmp(why + length, ": ", 2) == 0)
+	if (strncmp(why, name.text, length) == 0 && strncmp(why + length, ": ", 2) == 0)
 		why += length + 2; /* a change of members names its partition itself */
 	ctl_heap_set(&drain->text,
 		     "node %u is not empty, so do not wipe it: %u %s on it, such as %s: %s",
 		     drain->node, drain->stay_count,
-		     drain->stay_count == 1 ? "partition stays" : "partitions stay", name, why);
-	free(name);
+		     drain->stay_count == 1 ? "partition stays" : "partitions stay", name.text,
+		     why);
 }

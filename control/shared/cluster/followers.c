@@ -16,7 +16,7 @@ struct failure {
 	const struct ctl_replica *leader;
 	uint32_t count;
 	uint64_t lag_bytes; /* of all of them, as far as it is known */
-	char *what;
+	struct ctl_group_name what;
 };
 
 /*
@@ -42,7 +42,7 @@ static bool find_socketless(const struct ctl_cluster *cluster, const struct fail
 				 "%s on node %u does not follow node %u, which leads: they meet at "
 				 "%s, and that socket was removed; restart quorated of node %u "
 				 "(systemctl restart quorated@%u)",
-				 failure->what, node, leader, path, low, low);
+				 failure->what.text, node, leader, path, low, low);
 	}
 	free(path);
 	return gone;
@@ -61,7 +61,7 @@ static void find_deaf(const struct ctl_cluster *cluster, const struct failure *f
 		ctl_findings_add(findings,
 				 "%s on node %u does not hear node %u yet, as one of them has just "
 				 "started; try again",
-				 failure->what, node, leader);
+				 failure->what.text, node, leader);
 		return;
 	}
 	ctl_findings_add(findings,
@@ -69,7 +69,7 @@ static void find_deaf(const struct ctl_cluster *cluster, const struct failure *f
 			 "one sends does not reach the other; check whether the link was closed "
 			 "(quorate link list), and look at the network between them "
 			 "(quorate doctor --network)",
-			 failure->what, node, leader);
+			 failure->what.text, node, leader);
 }
 
 static void find_stuck(const struct failure *failure, struct ctl_findings *findings)
@@ -81,7 +81,7 @@ static void find_stuck(const struct failure *failure, struct ctl_findings *findi
 			 "%s on node %u does not follow node %u, which leads: it has made no "
 			 "progress for a while, %s behind; run 'quorate doctor' there, and restart "
 			 "its quorated (systemctl restart quorated@%u)",
-			 failure->what, node, failure->leader->node,
+			 failure->what.text, node, failure->leader->node,
 			 lag_bytes == WIRE_LAG_UNKNOWN ? "an unknown amount"
 						       : ctl_units_bytes((double)lag_bytes).text,
 			 node);
@@ -92,7 +92,7 @@ static void find_behind(const struct ctl_cluster *cluster, const struct failure 
 {
 	qr_node node = failure->replica->node;
 
-	ctl_findings_add(findings, "%s on node %u is %s behind%s", failure->what, node,
+	ctl_findings_add(findings, "%s on node %u is %s behind%s", failure->what.text, node,
 			 failure->lag_bytes == 0 ? "an unknown amount"
 						 : ctl_units_bytes((double)failure->lag_bytes).text,
 			 ctl_cluster_member(cluster, node)->delays.is_slow
@@ -104,10 +104,8 @@ static void find_behind(const struct ctl_cluster *cluster, const struct failure 
 static void tell_failure(const struct ctl_cluster *cluster, struct failure *failure,
 			 enum ctl_verdict verdict, struct ctl_findings *findings)
 {
-	char *name = ctl_affected_name(
+	failure->what = ctl_affected_name(
 		cluster, &(struct ctl_affected){failure->count, failure->replica->group.group});
-
-	failure->what = name;
 	if (verdict == CTL_VERDICT_CUT_OFF) {
 		find_deaf(cluster, failure, findings);
 	} else if (verdict == CTL_VERDICT_STUCK) {
@@ -115,7 +113,6 @@ static void tell_failure(const struct ctl_cluster *cluster, struct failure *fail
 	} else if (verdict == CTL_VERDICT_BEHIND) {
 		find_behind(cluster, failure, findings);
 	}
-	free(name);
 }
 
 static bool is_sure_of_links(const struct ctl_cluster *cluster, const struct ctl_replica *leader,

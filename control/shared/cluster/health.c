@@ -45,13 +45,18 @@ void ctl_findings_fini(struct ctl_findings *findings)
 	*findings = (struct ctl_findings){0};
 }
 
-char *ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group)
+struct ctl_group_name ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group)
 {
 	const struct wire_partition *partition = ctl_cluster_partition(cluster, group);
+	struct ctl_group_name name = {"control"};
 
-	if (partition != NULL)
-		return ctl_heap_print("%s/%u", partition->name, partition->partition);
-	return group == 0 ? ctl_heap_print("control") : ctl_heap_print("group %u", group);
+	if (partition != NULL) {
+		(void)snprintf(name.text, sizeof(name.text), "%s/%u", partition->name,
+			       partition->partition);
+	} else if (group != 0) {
+		(void)snprintf(name.text, sizeof(name.text), "group %u", group);
+	}
+	return name;
 }
 
 void ctl_affected_add(struct ctl_affected *affected, qr_group group)
@@ -60,12 +65,16 @@ void ctl_affected_add(struct ctl_affected *affected, qr_group group)
 		affected->first = group;
 }
 
-char *ctl_affected_name(const struct ctl_cluster *cluster, const struct ctl_affected *affected)
+struct ctl_group_name ctl_affected_name(const struct ctl_cluster *cluster,
+					const struct ctl_affected *affected)
 {
-	char *name = ctl_health_group_name(cluster, affected->first);
+	struct ctl_group_name name = ctl_health_group_name(cluster, affected->first);
+	size_t length = strlen(name.text);
 
-	if (affected->count > 1)
-		ctl_heap_add(&name, " (and %u more)", affected->count - 1);
+	if (affected->count > 1) {
+		(void)snprintf(name.text + length, sizeof(name.text) - length, " (and %u more)",
+			       affected->count - 1);
+	}
 	return name;
 }
 
@@ -475,20 +484,19 @@ static void find_missing(const struct ctl_cluster *cluster, struct ctl_findings 
 static void find_starting(const struct ctl_cluster *cluster, const struct ctl_replica *replica,
 			  struct ctl_findings *findings)
 {
-	char *name = ctl_health_group_name(cluster, replica->group.group);
+	struct ctl_group_name name = ctl_health_group_name(cluster, replica->group.group);
 	qr_ns uptime_ns = ctl_health_uptime(cluster, replica);
 
 	if (uptime_ns < LONG_START_NS) {
 		ctl_findings_add(findings, "%s on node %u is starting: it reads its log; try again",
-				 name, replica->node);
+				 name.text, replica->node);
 	} else {
 		ctl_findings_add(findings,
 				 "%s on node %u has been reading its log for %s; unless the log is "
 				 "large, look "
 				 "at its disk (dmesg)",
-				 name, replica->node, ctl_units_span(uptime_ns).text);
+				 name.text, replica->node, ctl_units_span(uptime_ns).text);
 	}
-	free(name);
 }
 
 static const char *advice(const struct ctl_member *member, enum qr_error condition)
@@ -531,7 +539,6 @@ static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findin
 		const struct ctl_replica *replica = &cluster->replicas[i];
 		const struct ctl_member *member = ctl_cluster_member(cluster, replica->node);
 		enum qr_error condition = (enum qr_error)replica->group.condition;
-		char *name;
 
 		if (condition == QR_OK || replica->group.role == WIRE_ROLE_NON_VOTER)
 			continue;
@@ -543,10 +550,10 @@ static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findin
 			find_starting(cluster, replica, findings);
 			continue;
 		}
-		name = ctl_health_group_name(cluster, replica->group.group);
-		ctl_findings_add(findings, "%s on node %u: %s; %s", name, replica->node,
-				 qr_error_text(condition), advice(member, condition));
-		free(name);
+		ctl_findings_add(findings, "%s on node %u: %s; %s",
+				 ctl_health_group_name(cluster, replica->group.group).text,
+				 replica->node, qr_error_text(condition),
+				 advice(member, condition));
 	}
 }
 
@@ -581,7 +588,7 @@ static bool is_majority_lost(const struct ctl_cluster *cluster, qr_group group,
 static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_replica *replica,
 			   struct ctl_findings *findings)
 {
-	char *name = ctl_health_group_name(cluster, replica->group.group);
+	struct ctl_group_name name = ctl_health_group_name(cluster, replica->group.group);
 	struct ctl_nodes_text nodes = ctl_units_nodes(replica->health.waits_for);
 	const struct qr_configuration *members = ctl_cluster_members(cluster, replica->group.group);
 	qr_nodes lost = awaited_non_voters(cluster, replica);
@@ -598,7 +605,7 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 			ctl_findings_add(findings,
 					 "%s on node %u %s and cannot be filled, because the "
 					 "majority's data is lost: see " MAJORITY_PAGE,
-					 name, replica->node, cause);
+					 name.text, replica->node, cause);
 		}
 	} else if (lost != 0 && ctl_cluster_leader(cluster, replica->group.group) != NULL) {
 		ctl_findings_add(
@@ -606,21 +613,20 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 			"%s on node %u has lost its hard state and does not vote, because it "
 			"cannot ask %s %s, which lost it too: take all but one of them out with "
 			"'quorate member remove', and add them again when that one votes",
-			name, replica->node, some(lost), ctl_units_nodes(lost).text);
+			name.text, replica->node, some(lost), ctl_units_nodes(lost).text);
 	} else if (replica->health.waits_for != 0) {
 		ctl_findings_add(
 			findings,
 			"%s on node %u %s and does not vote until it is filled and has heard from "
 			"%s %s: check that quorated runs there%s",
-			name, replica->node, cause, some(replica->health.waits_for), nodes.text,
-			kept);
+			name.text, replica->node, cause, some(replica->health.waits_for),
+			nodes.text, kept);
 	} else {
 		ctl_findings_add(findings,
 				 "%s on node %u %s and does not vote until it is filled: that is "
 				 "under way%s",
-				 name, replica->node, cause, kept);
+				 name.text, replica->node, cause, kept);
 	}
-	free(name);
 }
 
 /** True for a learner that is being filled, and for a former member that has started empty. */
@@ -703,12 +709,10 @@ static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings
 		const struct ctl_replica *replica = &cluster->replicas[i];
 		const struct wire_health_group *health = &replica->health;
 		struct ctl_nodes_text nodes = ctl_units_nodes(health->diverged);
-		char *name;
 
 		if (health->diverged == 0 || told == health->group)
 			continue;
 		told = health->group;
-		name = ctl_health_group_name(cluster, health->group);
 		ctl_findings_add(
 			findings,
 			"%s HAS DIVERGED on %s %s: what was committed there is not what the other "
@@ -716,10 +720,9 @@ static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings
 			"of its data, find the correct replica with 'quorate diff', and replace "
 			"the wrong replica ('quorate member replace'). After 'quorate log "
 			"continue', the returned node has records that were abandoned",
-			name, some(health->diverged), nodes.text,
-			(unsigned long long)health->differs_offset,
+			ctl_health_group_name(cluster, health->group).text, some(health->diverged),
+			nodes.text, (unsigned long long)health->differs_offset,
 			(unsigned long long)health->differs_index);
-		free(name);
 	}
 }
 
@@ -756,7 +759,6 @@ static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findi
 		uint8_t error = leader->health.compaction_error;
 		struct ctl_affected failing = {1, leader->group.group};
 		char *cause;
-		char *name;
 
 		if (error == QR_OK || qr_nodes_has(told[error], leader->node))
 			continue;
@@ -765,12 +767,10 @@ static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findi
 			failing.count += cluster->replicas[j].node == leader->node &&
 					 cluster->replicas[j].health.compaction_error == error;
 		}
-		name = ctl_affected_name(cluster, &failing);
 		cause = ctl_health_compaction_cause((enum qr_error)error, leader->health.obstacle);
-		ctl_findings_add(findings, "the compaction of %s fails on node %u: %s", name,
-				 leader->node, cause);
+		ctl_findings_add(findings, "the compaction of %s fails on node %u: %s",
+				 ctl_affected_name(cluster, &failing).text, leader->node, cause);
 		free(cause);
-		free(name);
 	}
 }
 

@@ -23,8 +23,12 @@ void ctl_findings_add(struct ctl_findings *findings, const char *format, ...)
 json_t *ctl_findings_json(const struct ctl_findings *findings);
 void ctl_findings_fini(struct ctl_findings *findings);
 
-/** "demo/0" for a person; "group 7" where the log is not known; to free(). */
-char *ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group);
+struct ctl_group_name {
+	char text[WIRE_NAME_MAX + sizeof("/4294967295 (and 4294967295 more)")];
+};
+
+/** "demo/0" for a person; "group 7" where the log is not known. */
+struct ctl_group_name ctl_health_group_name(const struct ctl_cluster *cluster, qr_group group);
 
 /** The partitions that one finding is about. */
 struct ctl_affected {
@@ -33,8 +37,9 @@ struct ctl_affected {
 };
 
 void ctl_affected_add(struct ctl_affected *affected, qr_group group);
-/** Returns a text such as "demo/0 (and 3 more)", which the caller frees. */
-char *ctl_affected_name(const struct ctl_cluster *cluster, const struct ctl_affected *affected);
+/** Returns a text such as "demo/0 (and 3 more)". */
+struct ctl_group_name ctl_affected_name(const struct ctl_cluster *cluster,
+					const struct ctl_affected *affected);
 
 /** The uptime of the core that has the replica. */
 qr_ns ctl_health_uptime(const struct ctl_cluster *cluster, const struct ctl_replica *replica);

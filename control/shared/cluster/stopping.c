@@ -91,13 +91,9 @@ static void judge_group(const struct ctl_cluster *cluster, qr_group group, qr_no
 static void explain(const struct ctl_cluster *cluster, const struct ctl_affected *obstacle,
 		    const char *reason, struct ctl_findings *reasons)
 {
-	char *name;
-
 	if (obstacle->count == 0)
 		return;
-	name = ctl_affected_name(cluster, obstacle);
-	ctl_findings_add(reasons, "%s %s", name, reason);
-	free(name);
+	ctl_findings_add(reasons, "%s %s", ctl_affected_name(cluster, obstacle).text, reason);
 }
 
 static void explain_all(const struct ctl_cluster *cluster, const struct obstacles *obstacles,

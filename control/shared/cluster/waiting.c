@@ -73,18 +73,15 @@ void ctl_waiting_find_blocked(const struct ctl_cluster *cluster, struct ctl_find
 {
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct ctl_replica *replica = &cluster->replicas[i];
-		char *name;
 
 		if (replica->group.role != CTL_ROLE_LEADER ||
 		    replica->health.waits_for != qr_nodes_of(replica->node))
 			continue;
-		name = ctl_health_group_name(cluster, replica->group.group);
 		ctl_findings_add(findings,
 				 "%s is blocked by a transaction whose outcome was deleted with "
 				 "another log, and which may have been acknowledged; find its id "
 				 "with 'quorate transaction list', and decide it with 'quorate "
 				 "transaction resolve ID --force commit' or '--force abort'",
-				 name);
-		free(name);
+				 ctl_health_group_name(cluster, replica->group.group).text);
 	}
 }

@@ -72,7 +72,6 @@ static void warn_of_hold(const struct ctl_cluster *cluster, qr_node node,
 			 struct ctl_findings *findings)
 {
 	struct ctl_affected affected = {0};
-	char *name;
 
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct ctl_replica *leader = &cluster->replicas[i];
@@ -83,30 +82,26 @@ static void warn_of_hold(const struct ctl_cluster *cluster, qr_node node,
 	}
 	if (affected.count == 0)
 		return;
-	name = ctl_affected_name(cluster, &affected);
 	ctl_findings_add(findings,
 			 "ARCHIVE HOLDS SPACE: node %u keeps old records of %s until they are "
 			 "archived; if that lasts, repair the archive (quorate archive status), or "
 			 "turn it off (quorate archive disable)",
-			 node, name);
-	free(name);
+			 node, ctl_affected_name(cluster, &affected).text);
 }
 
 static void warn_of_base(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct wire_health_group *health = &cluster->replicas[i].health;
-		char *name;
 
 		if (health->compaction_error != QR_OK || health->obstacle == 0)
 			continue;
-		name = ctl_health_group_name(cluster, health->group);
 		ctl_findings_add(findings,
 				 "NOT OFFLOADING: %s stays on the nodes while it has compacted "
 				 "records, before offset %llu; trim those, let them expire, or "
 				 "remove the log's local limits",
-				 name, (unsigned long long)health->obstacle);
-		free(name);
+				 ctl_health_group_name(cluster, health->group).text,
+				 (unsigned long long)health->obstacle);
 		return;
 	}
 }
@@ -116,7 +111,6 @@ static void warn_of_retention(const struct ctl_cluster *cluster, qr_node node,
 			      struct ctl_findings *findings)
 {
 	struct ctl_affected affected = {0};
-	char *name;
 
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct ctl_replica *leader = &cluster->replicas[i];
@@ -127,14 +121,12 @@ static void warn_of_retention(const struct ctl_cluster *cluster, qr_node node,
 	}
 	if (affected.count == 0)
 		return;
-	name = ctl_affected_name(cluster, &affected);
 	ctl_findings_add(
 		findings,
 		"RETENTION DELAYED: %s on node %u lags so far that the other replicas keep "
 		"up to twice as much for it; unless it is just being filled, look at its "
 		"disk and its network",
-		name, node);
-	free(name);
+		ctl_affected_name(cluster, &affected).text, node);
 }
 
 /* One warning for each log, however many of its partitions follow other rules. */
@@ -181,7 +173,6 @@ static void warn_of_table(const struct ctl_cluster *cluster, enum wire_table tab
 	};
 	uint8_t percent = 0;
 	qr_group group = 0;
-	char *name;
 
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		if (cluster->replicas[i].health.used_percent[table] > percent) {
@@ -191,10 +182,8 @@ static void warn_of_table(const struct ctl_cluster *cluster, enum wire_table tab
 	}
 	if (percent < TABLE_FULL_PERCENT)
 		return;
-	name = ctl_health_group_name(cluster, group);
 	ctl_findings_add(findings, "TABLE NEARLY FULL: %s has reached %u%% of the limit for %s",
-			 name, percent, texts[table]);
-	free(name);
+			 ctl_health_group_name(cluster, group).text, percent, texts[table]);
 }
 
 /* The voters on one machine, if they are several and a majority; otherwise 0. */
@@ -212,9 +201,9 @@ static qr_nodes find_majority(const qr_nodes machines[QR_NODE_MAX + 1], qr_nodes
 char *ctl_machines_warning(const struct ctl_cluster *cluster, bool is_planned)
 {
 	qr_nodes machines[QR_NODE_MAX + 1];
+	struct ctl_affected affected = {0};
 	qr_nodes example = 0;
-	uint32_t count = 0;
-	char *name = NULL;
+	char *text;
 
 	ctl_machines_find(cluster, machines);
 	if (!ctl_machines_are_several(machines))
@@ -227,24 +216,24 @@ char *ctl_machines_warning(const struct ctl_cluster *cluster, bool is_planned)
 		qr_nodes together =
 			find_majority(machines, is_planned ? partition->replicas : voters);
 
-		if (together != 0 && count++ == 0) {
-			name = ctl_health_group_name(cluster, partition->group);
+		if (together != 0)
+			ctl_affected_add(&affected, partition->group);
+		if (example == 0)
 			example = together;
-		}
 	}
-	if (count == 0)
+	if (affected.count == 0)
 		return NULL;
-	ctl_heap_set(&name,
-		     "SHARED MACHINE: nodes %s are on the same machine and hold a majority of %s, "
-		     "which stops if that machine fails",
-		     ctl_units_nodes(example).text, name);
-	if (count > 1)
-		ctl_heap_add(&name, " (and %u more like it)", count - 1);
-	ctl_heap_add(&name, "; %s",
+	text = ctl_heap_print(
+		"SHARED MACHINE: nodes %s are on the same machine and hold a majority of %s, "
+		"which stops if that machine fails",
+		ctl_units_nodes(example).text, ctl_health_group_name(cluster, affected.first).text);
+	if (affected.count > 1)
+		ctl_heap_add(&text, " (and %u more like it)", affected.count - 1);
+	ctl_heap_add(&text, "; %s",
 		     is_planned ? "choose nodes of different machines for a new cluster, and run "
 				  "'quorate cluster rebalance' in an existing one"
 				: "run 'quorate cluster rebalance', with at least three machines");
-	return name;
+	return text;
 }
 
 static void warn_of_machines(const struct ctl_cluster *cluster, struct ctl_findings *findings)

@@ -34,7 +34,8 @@ void ctl_member_change_init(struct ctl_member_changes *change)
 			continue;
 		change->works[change->count++] = (struct ctl_member_work){
 			.group = group,
-			.name = ctl_health_group_name(change->cluster, group),
+			.name = ctl_heap_print("%s",
+					       ctl_health_group_name(change->cluster, group).text),
 		};
 	}
 }
