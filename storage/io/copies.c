@@ -40,8 +40,7 @@ static enum qr_error check(const struct io_copies *kind, struct io_copy *copy)
 	copy->serial = qr_read_u64(&reader);
 	if (reader.failed || magic != kind->magic)
 		return QR_CORRUPT;
-	store_put_u32(copy->bytes + 8, 0);
-	if (crc != qr_crc32c(0, copy->bytes, copy->size_bytes))
+	if (crc != qr_crc32c_around(copy->bytes, copy->size_bytes, 8))
 		return QR_CORRUPT;
 	return version == STORE_FORMAT_VERSION ? QR_OK : QR_VERSION;
 }
@@ -151,9 +150,8 @@ static enum qr_error write_all(int folder, const struct io_copies *kind, const s
 	store_put_u32(copy->bytes, kind->magic);
 	store_put_u16(copy->bytes + 4, STORE_FORMAT_VERSION);
 	store_put_u16(copy->bytes + 6, 0);
-	store_put_u32(copy->bytes + 8, 0);
 	store_put_u64(copy->bytes + 16, copy->serial);
-	store_put_u32(copy->bytes + 8, qr_crc32c(0, copy->bytes, copy->size_bytes));
+	store_put_u32(copy->bytes + 8, qr_crc32c_around(copy->bytes, copy->size_bytes, 8));
 	for (unsigned c = 0; c < IO_COPIES && error == QR_OK; c++)
 		error = io_write_beside(folder, kind->names[c], bytes, problem);
 	*ret_replaces = error == QR_OK;

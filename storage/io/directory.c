@@ -182,15 +182,6 @@ enum qr_error io_take_lock(struct store_directory *directory, const char *path, 
 				 path);
 }
 
-static uint32_t identity_crc(const uint8_t bytes[IDENTITY_BYTES])
-{
-	uint8_t copy[IDENTITY_BYTES];
-
-	memcpy(copy, bytes, sizeof(copy));
-	store_put_u32(copy + 8, 0);
-	return qr_crc32c(0, copy, sizeof(copy));
-}
-
 /** @return the size of the file. */
 static size_t encode_identity(uint8_t bytes[IDENTITY_BYTES + JOURNALS_BYTES],
 			      const struct store_identity *identity)
@@ -207,7 +198,7 @@ static size_t encode_identity(uint8_t bytes[IDENTITY_BYTES + JOURNALS_BYTES],
 		store_put_u64(bytes + 32, identity->journals);
 		store_put_u32(bytes + 12, qr_crc32c(0, bytes + IDENTITY_BYTES, JOURNALS_BYTES));
 	}
-	store_put_u32(bytes + 8, identity_crc(bytes));
+	store_put_u32(bytes + 8, qr_crc32c_around(bytes, IDENTITY_BYTES, 8));
 	return identity->journals != 0 ? IDENTITY_BYTES + JOURNALS_BYTES : IDENTITY_BYTES;
 }
 
@@ -249,8 +240,8 @@ static enum qr_error decode_identity(const uint8_t bytes[IDENTITY_BYTES + JOURNA
 
 	crc = qr_read_u32(&reader);
 	journals_crc = qr_read_u32(&reader);
-	if (magic != IDENTITY_MAGIC || crc != identity_crc(bytes) || node == 0 ||
-	    node > QR_NODE_MAX)
+	if (magic != IDENTITY_MAGIC || crc != qr_crc32c_around(bytes, IDENTITY_BYTES, 8) ||
+	    node == 0 || node > QR_NODE_MAX)
 		return QR_CORRUPT;
 	if (version != STORE_FORMAT_VERSION && !has_journals)
 		return QR_VERSION;

@@ -20,10 +20,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LOCK_MODE 0640
 #define GROUP_PREFIX "group-"
 #define MARK_NAME GROUP_PREFIX "unfinished"
-#define MARK_MODE 0750
 #define REMOVED_AT_ONCE 64u /* files: a large one takes milliseconds */
 
 static bool is_own(const char *name)
@@ -75,10 +73,10 @@ static enum qr_error create(struct store_directory *directory, const char *path,
 	if (error != QR_OK)
 		return error;
 	/* Of two that found it empty, one has it. */
-	if (mkdirat(directory->fd, MARK_NAME, MARK_MODE) != 0 || fsync(directory->fd) != 0)
+	if (mkdirat(directory->fd, MARK_NAME, IO_FOLDER_MODE) != 0 || fsync(directory->fd) != 0)
 		return io_told(problem, path, errno);
 	directory->lock_fd =
-		openat(directory->fd, IO_LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, LOCK_MODE);
+		openat(directory->fd, IO_LOCK_NAME, O_RDWR | O_CREAT | O_CLOEXEC, IO_FILE_MODE);
 	if (directory->lock_fd < 0)
 		return io_told(problem, path, errno);
 	return io_take_lock(directory, path, LOCK_EX, problem);

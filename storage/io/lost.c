@@ -14,13 +14,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #define LOST_NAME "lost-data"
 #define UNPROVEN_NAME "unproven"
-#define LOST_MODE 0640
 
 void io_find_lost(struct store_directory *directory)
 {
@@ -31,7 +29,7 @@ void io_find_lost(struct store_directory *directory)
 /** An empty file. @return 0 or errno. */
 static int mark(int folder, const char *name)
 {
-	int fd = openat(folder, name, O_WRONLY | O_CREAT | O_CLOEXEC, LOST_MODE);
+	int fd = openat(folder, name, O_WRONLY | O_CREAT | O_CLOEXEC, IO_FILE_MODE);
 
 	return fd < 0 || close(fd) != 0 || fsync(folder) != 0 ? errno : 0;
 }
@@ -93,13 +91,11 @@ enum qr_error store_directory_lose_group(struct store_directory *directory, qr_g
 					 struct store_problem *ret_problem)
 {
 	uint8_t bytes[STORE_SLOTS * STORE_SLOT_BYTES];
-	char folder[STORE_NAME_BYTES];
-	char name[2 * STORE_NAME_BYTES];
+	char name[IO_PATH_BYTES];
 	int failed;
 	int fd;
 
-	store_group_name(folder, group);
-	(void)snprintf(name, sizeof(name), "%s/" STORE_STATE_NAME, folder);
+	io_file_path(name, group, IO_STATE_SEGMENT);
 	fd = openat(directory->fd, name, O_WRONLY | O_CLOEXEC);
 	if (fd < 0)
 		return io_told(ret_problem, name, errno);

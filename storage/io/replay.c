@@ -340,14 +340,12 @@ static enum qr_error write_file(int folder, const struct store_replay_item *item
 static enum qr_error note_loss(int folder, struct group_loss lost, struct store_problem *problem)
 {
 	uint8_t slots[STORE_SLOTS * STORE_SLOT_BYTES];
-	char path[2 * STORE_NAME_BYTES];
-	char group[STORE_NAME_BYTES];
+	char path[IO_PATH_BYTES];
 	enum qr_error error = QR_OK;
 	uint32_t first;
 	int fd;
 
-	store_group_name(group, lost.group);
-	(void)snprintf(path, sizeof(path), "%s/" STORE_STATE_NAME, group);
+	io_file_path(path, lost.group, IO_STATE_SEGMENT);
 	fd = openat(folder, path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return errno == ENOENT ? QR_OK : io_told(problem, path, errno);

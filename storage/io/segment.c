@@ -32,7 +32,6 @@
 #include <string.h>
 
 #define ZERO_PIECE_BYTES (128u << 10)
-#define SEGMENT_MODE 0640
 
 static struct io_uring_sqe *step_sqe(struct store_io *io, enum io_prepare_step step)
 {
@@ -65,7 +64,7 @@ static void start_open(struct store_io *io)
 		    (prepare->recycled[0] == 0 ? O_TRUNC : 0);
 	struct io_uring_sqe *sqe = step_sqe(io, IO_PREPARE_OPEN);
 
-	io_uring_prep_openat_direct(sqe, io->directory_fd, prepare->temporary, flags, SEGMENT_MODE,
+	io_uring_prep_openat_direct(sqe, io->directory_fd, prepare->temporary, flags, IO_FILE_MODE,
 				    (unsigned)io_file_number(io, prepare->file));
 	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }

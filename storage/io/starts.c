@@ -32,17 +32,7 @@
 #define STARTS_COPIES 2
 #define STARTS_APART_BYTES 512
 #define STARTS_NAME "starts"
-#define STARTS_MODE 0640
 #define EPOCH_2020_S 1577836800u
-
-static uint32_t crc_of(const uint8_t bytes[STARTS_BYTES])
-{
-	uint8_t copy[STARTS_BYTES];
-
-	memcpy(copy, bytes, sizeof(copy));
-	store_put_u32(copy + 8, 0);
-	return qr_crc32c(0, copy, sizeof(copy));
-}
 
 /** The value of a copy; 0: there is none that can be believed. */
 static uint32_t stored_at(int fd, off_t at)
@@ -56,7 +46,8 @@ static uint32_t stored_at(int fd, off_t at)
 		return 0;
 	magic = qr_read_u32(&reader);
 	incarnation = qr_read_u32(&reader);
-	if (magic != STARTS_MAGIC || qr_read_u32(&reader) != crc_of(bytes))
+	if (magic != STARTS_MAGIC ||
+	    qr_read_u32(&reader) != qr_crc32c_around(bytes, sizeof(bytes), 8))
 		return 0;
 	return incarnation;
 }
@@ -79,7 +70,7 @@ static int store(int fd, int folder, uint32_t incarnation)
 
 	store_put_u32(bytes, STARTS_MAGIC);
 	store_put_u32(bytes + 4, incarnation);
-	store_put_u32(bytes + 8, crc_of(bytes));
+	store_put_u32(bytes + 8, qr_crc32c_around(bytes, sizeof(bytes), 8));
 	for (off_t copy = 0; copy < STARTS_COPIES; copy++) {
 		errno = ENOSPC; /* for a short write */
 		if (pwrite(fd, bytes, sizeof(bytes), copy * STARTS_APART_BYTES) !=
@@ -116,7 +107,7 @@ enum qr_error store_directory_begin(struct store_directory *directory, uint64_t 
 				    uint32_t above, uint32_t *ret_incarnation,
 				    struct store_problem *ret_problem)
 {
-	int fd = openat(directory->fd, STARTS_NAME, O_RDWR | O_CREAT | O_CLOEXEC, STARTS_MODE);
+	int fd = openat(directory->fd, STARTS_NAME, O_RDWR | O_CREAT | O_CLOEXEC, IO_FILE_MODE);
 	uint32_t incarnation;
 	uint32_t before;
 	int failed;
