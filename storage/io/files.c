@@ -73,7 +73,6 @@ static void close_forgotten(struct store_io *io, uint32_t number)
 	file->state = IO_FILE_CLOSING;
 	sqe = io_sqe(io, IO_USER_CLOSE, number);
 	io_uring_prep_close_direct(sqe, (unsigned)io_file_number(io, number));
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_CLOSE, number));
 }
 
 void io_files_forget(struct store_io *io, uint32_t group, uint64_t segment)
@@ -132,7 +131,6 @@ static void open_file(struct store_io *io, uint32_t number, bool creates)
 	io_uring_prep_openat_direct(sqe, io->directory_fd, file->name, flags,
 				    creates ? IO_FILE_MODE : 0,
 				    (unsigned)io_file_number(io, number));
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_OPEN, number));
 }
 
 static bool is_snapshot(enum store_op_kind kind)

@@ -265,7 +265,7 @@ struct store_io {
 void io_list_push(struct store_io *io, struct io_list *list, uint32_t request);
 uint32_t io_list_pop(struct store_io *io, struct io_list *list);
 
-/** A submission entry; asks the kernel to take the others when there is none. */
+/** A submission entry with its user data, which liburing's `prep` calls keep. May submit others. */
 struct io_uring_sqe *io_sqe(struct store_io *io, enum io_user user, uint32_t number);
 /** Start a request whose file is in place. */
 void io_request_start(struct store_io *io, uint32_t number);

@@ -73,7 +73,6 @@ static void change(struct store_io *io, uint32_t number, const struct store_rese
 	struct io_uring_sqe *sqe = io_sqe(io, IO_USER_RESERVE, number);
 
 	io_prep_fallocate(sqe, reserve->fd, mode, 0, reserve->size_bytes);
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_RESERVE, number));
 }
 
 /** Start to release the reserve. Nothing refills it until `borrowers` falls again. */

@@ -130,7 +130,6 @@ void io_sync_folder(struct store_io *io, uint32_t number)
 	store_group_name(request->name, request->op.group);
 	io_uring_prep_openat_direct(sqe, io->directory_fd, request->name, O_RDONLY | O_DIRECTORY, 0,
 				    1 + number);
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_FOLDER, number));
 }
 
 /** The registered buffer that holds the memory of an operation; -1 if there is none. */
@@ -186,7 +185,6 @@ void io_request_start(struct store_io *io, uint32_t number)
 	if (is_write(op->kind) && op->kind != STORE_OP_WRITE_LAZY)
 		sqe->rw_flags = RWF_DSYNC;
 	sqe->flags |= IOSQE_FIXED_FILE;
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_REQUEST, number));
 }
 
 void io_request_finish(struct store_io *io, uint32_t number, enum qr_error result)
@@ -231,7 +229,6 @@ void io_write_journal(struct store_io *io, uint32_t number)
 
 	io_uring_prep_write(sqe, io->journal_fd, op->data, op->size_bytes, op->offset_bytes);
 	sqe->rw_flags = RWF_DSYNC;
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_JOURNAL, number));
 }
 
 static void poll_journal(struct store_io *io, qr_ns now_ns)

@@ -44,7 +44,6 @@ static void on_file(struct store_io *io, struct io_uring_sqe *sqe)
 {
 	sqe->fd = io_file_number(io, io->prepare.file);
 	sqe->flags |= IOSQE_FIXED_FILE;
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
 static void start_take(struct store_io *io)
@@ -54,7 +53,6 @@ static void start_take(struct store_io *io)
 
 	io_uring_prep_renameat(sqe, io->directory_fd, prepare->recycled, io->directory_fd,
 			       prepare->temporary, 0);
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
 static void start_open(struct store_io *io)
@@ -66,7 +64,6 @@ static void start_open(struct store_io *io)
 
 	io_uring_prep_openat_direct(sqe, io->directory_fd, prepare->temporary, flags, IO_FILE_MODE,
 				    (unsigned)io_file_number(io, prepare->file));
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
 /** The last block gives a new file its length, and takes nothing else. */
@@ -124,7 +121,6 @@ static void start_rename(struct store_io *io)
 
 	io_uring_prep_renameat(sqe, io->directory_fd, prepare->temporary, io->directory_fd,
 			       io->files[prepare->file].name, 0);
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
 static void start_sync_folder(struct store_io *io, enum io_prepare_step step)
@@ -139,7 +135,6 @@ static void start_close(struct store_io *io)
 	struct io_uring_sqe *sqe = step_sqe(io, IO_PREPARE_CLOSE);
 
 	io_uring_prep_close_direct(sqe, (unsigned)io_file_number(io, io->prepare.file));
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
 static void start_unlink(struct store_io *io)
@@ -147,7 +142,6 @@ static void start_unlink(struct store_io *io)
 	struct io_uring_sqe *sqe = step_sqe(io, IO_PREPARE_UNLINK);
 
 	io_uring_prep_unlinkat(sqe, io->directory_fd, io->prepare.temporary, 0);
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_PREPARE, 0));
 }
 
 /** The next piece of zeros, if one is left. */
@@ -259,7 +253,6 @@ void io_drop_begin(struct store_io *io, uint32_t number)
 	io_file_path(request->name, request->op.group, io_file_of(&request->op));
 	sqe = io_sqe(io, IO_USER_REQUEST, number);
 	io_uring_prep_unlinkat(sqe, io->directory_fd, request->name, 0);
-	io_uring_sqe_set_data64(sqe, io_user_data(IO_USER_REQUEST, number));
 }
 
 bool io_sync_name(struct store_io *io, uint32_t number, int result)
