@@ -42,16 +42,6 @@ static void seal(uint8_t *block)
 	store_put_u32(block + CRC_AT, qr_crc32c(0, block, STORE_BACKUP_BLOCK_BYTES));
 }
 
-static uint8_t *put_prefix(uint8_t *at, const struct store_prefix *prefix)
-{
-	store_put_u64(at, prefix->index);
-	store_put_u64(at + 8, prefix->term);
-	store_put_u64(at + 16, prefix->block);
-	store_put_u64(at + 24, prefix->offset);
-	store_put_u64(at + 32, prefix->chain);
-	return at + 40;
-}
-
 void store_backup_header_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 				const struct store_backup_header *header)
 {
@@ -78,7 +68,7 @@ void store_backup_group_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 	store_put_u64(at + 48, group->start.before);
 	store_put_u64(at + 56, group->start.offset);
 	store_put_u64(at + 64, group->first_segment);
-	at = put_prefix(at + 72, &group->before);
+	at = store_prefix_put(at + 72, &group->before);
 	store_put_u32(at, group->snapshot_count);
 	store_put_u32(at + 4, group->round);
 	store_put_u32(at + 8, group->continues);
@@ -93,7 +83,7 @@ void store_backup_end_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 {
 	uint8_t *at = begin(block, END_MAGIC, end->cluster, end->group);
 
-	at = put_prefix(at, &end->last);
+	at = store_prefix_put(at, &end->last);
 	store_put_u64(at, end->entries);
 	store_put_u64(at + 8, end->records);
 	store_put_u64(at + 16, end->blocks);
@@ -119,18 +109,6 @@ void store_backup_trailer_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 }
 
 /* ---- decoding ---- */
-
-static struct store_prefix read_prefix(struct qr_reader *reader)
-{
-	struct store_prefix prefix;
-
-	prefix.index = qr_read_u64(reader);
-	prefix.term = qr_read_u64(reader);
-	prefix.block = qr_read_u64(reader);
-	prefix.offset = qr_read_u64(reader);
-	prefix.chain = qr_read_u64(reader);
-	return prefix;
-}
 
 /** No writer counts so far, and what is added to it later does not overflow. */
 static bool is_prefix_sound(const struct store_prefix *prefix)
@@ -173,7 +151,7 @@ static bool read_group(struct qr_reader *reader, struct store_backup_group *grou
 	group->start.before = qr_read_u64(reader);
 	group->start.offset = qr_read_u64(reader);
 	group->first_segment = qr_read_u64(reader);
-	group->before = read_prefix(reader);
+	group->before = store_prefix_get(reader);
 	group->snapshot_count = qr_read_u32(reader);
 	group->round = qr_read_u32(reader);
 	continues = qr_read_u32(reader);
@@ -195,7 +173,7 @@ static bool read_header(struct qr_reader *reader, struct store_backup_header *he
 
 static bool read_end(struct qr_reader *reader, struct store_backup_end *end)
 {
-	end->last = read_prefix(reader);
+	end->last = store_prefix_get(reader);
 	end->entries = qr_read_u64(reader);
 	end->records = qr_read_u64(reader);
 	end->blocks = qr_read_u64(reader);

@@ -70,22 +70,26 @@ void store_slot_forget_votes(struct store_slot *slot)
 	slot->state.doubt = (struct qr_log_end){0};
 }
 
-static void put_prefix(uint8_t *at, const struct store_prefix *prefix)
+uint8_t *store_prefix_put(uint8_t *at, const struct store_prefix *prefix)
 {
 	store_put_u64(at, prefix->index);
 	store_put_u64(at + 8, prefix->term);
 	store_put_u64(at + 16, prefix->block);
 	store_put_u64(at + 24, prefix->offset);
 	store_put_u64(at + 32, prefix->chain);
+	return at + 40;
 }
 
-static void read_prefix(struct qr_reader *reader, struct store_prefix *ret_prefix)
+struct store_prefix store_prefix_get(struct qr_reader *reader)
 {
-	ret_prefix->index = qr_read_u64(reader);
-	ret_prefix->term = qr_read_u64(reader);
-	ret_prefix->block = qr_read_u64(reader);
-	ret_prefix->offset = qr_read_u64(reader);
-	ret_prefix->chain = qr_read_u64(reader);
+	struct store_prefix prefix;
+
+	prefix.index = qr_read_u64(reader);
+	prefix.term = qr_read_u64(reader);
+	prefix.block = qr_read_u64(reader);
+	prefix.offset = qr_read_u64(reader);
+	prefix.chain = qr_read_u64(reader);
+	return prefix;
 }
 
 void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot *slot)
@@ -108,7 +112,7 @@ void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot 
 	store_put_u64(bytes + VOTERS_AT, slot->configuration.voters);
 	store_put_u64(bytes + VOTERS_OUTGOING_AT, slot->configuration.voters_outgoing);
 	store_put_u64(bytes + LEARNERS_AT, slot->configuration.learners);
-	put_prefix(bytes + SETTLED_AT, &slot->settled);
+	store_prefix_put(bytes + SETTLED_AT, &slot->settled);
 	store_put_u32(bytes + FLAGS_AT, (slot->lazy ? FLAG_LAZY : 0) |
 						(slot->reset ? FLAG_RESET : 0) |
 						(slot->state.amnesia ? FLAG_AMNESIA : 0));
@@ -120,7 +124,7 @@ void store_slot_encode(uint8_t bytes[STORE_SLOT_BYTES], const struct store_slot 
 		store_put_u64(bytes + REUSABLE_FROM_AT, slot->reusable_from);
 	store_put_u64(bytes + DOUBT_TERM_AT, slot->state.doubt.term);
 	store_put_u64(bytes + DOUBT_INDEX_AT, slot->state.doubt.index);
-	put_prefix(bytes + ORIGIN_AT, &slot->origin);
+	store_prefix_put(bytes + ORIGIN_AT, &slot->origin);
 	if (slot->format >= STORE_FORMAT_PACKED)
 		store_put_u64(bytes + PACKED_END_AT, slot->packed_end);
 	store_put_u32(bytes + CRC_AT, qr_crc32c(0, bytes, STORE_SLOT_BYTES));
@@ -202,7 +206,7 @@ static bool read_fields(struct qr_reader *reader, struct store_slot *slot, uint3
 	slot->configuration = (struct qr_configuration){.voters = qr_read_u64(reader)};
 	slot->configuration.voters_outgoing = qr_read_u64(reader);
 	slot->configuration.learners = qr_read_u64(reader);
-	read_prefix(reader, &slot->settled);
+	slot->settled = store_prefix_get(reader);
 	*ret_flags = qr_read_u32(reader);
 	reserved = qr_read_u32(reader);
 	slot->start.segment = qr_read_u64(reader);
@@ -212,7 +216,7 @@ static bool read_fields(struct qr_reader *reader, struct store_slot *slot, uint3
 	slot->reusable_from = qr_read_u64(reader);
 	slot->state.doubt.term = qr_read_u64(reader);
 	slot->state.doubt.index = qr_read_u64(reader);
-	read_prefix(reader, &slot->origin);
+	slot->origin = store_prefix_get(reader);
 	slot->packed_end = qr_read_u64(reader);
 	return reserved == 0;
 }

@@ -46,6 +46,10 @@ struct store_prefix {
 	uint64_t chain;	  /* the digest of its last header */
 };
 
+/** Write the five fields in their order. Returns the address after them. */
+uint8_t *store_prefix_put(uint8_t *at, const struct store_prefix *prefix);
+struct store_prefix store_prefix_get(struct qr_reader *reader);
+
 struct store_slot {
 	uint64_t serial; /* orders the slots; grows with every change of any field */
 	uint64_t cluster;

@@ -22,11 +22,7 @@
 #define SERIAL_AT 24
 #define SEGMENT_BLOCKS_AT 32
 #define STRIDE_BLOCKS_AT 36
-#define BASE_INDEX_AT 40
-#define BASE_TERM_AT 48
-#define BASE_BLOCK_AT 56
-#define BASE_OFFSET_AT 64
-#define BASE_CHAIN_AT 72
+#define BASE_AT 40
 #define STATE_BYTES_AT 80
 #define CHECKPOINT_COUNT_AT 84
 #define SPACING_BLOCKS_AT 88
@@ -59,11 +55,7 @@ void store_snapshot_encode(uint8_t bytes[STORE_SNAPSHOT_HEADER_BYTES],
 	store_put_u64(bytes + SERIAL_AT, snapshot->serial);
 	store_put_u32(bytes + SEGMENT_BLOCKS_AT, snapshot->geometry.segment_blocks);
 	store_put_u32(bytes + STRIDE_BLOCKS_AT, snapshot->geometry.stride_blocks);
-	store_put_u64(bytes + BASE_INDEX_AT, snapshot->base.index);
-	store_put_u64(bytes + BASE_TERM_AT, snapshot->base.term);
-	store_put_u64(bytes + BASE_BLOCK_AT, snapshot->base.block);
-	store_put_u64(bytes + BASE_OFFSET_AT, snapshot->base.offset);
-	store_put_u64(bytes + BASE_CHAIN_AT, snapshot->base.chain);
+	store_prefix_put(bytes + BASE_AT, &snapshot->base);
 	store_put_u32(bytes + STATE_BYTES_AT, snapshot->state_bytes);
 	store_put_u32(bytes + CHECKPOINT_COUNT_AT, snapshot->checkpoint_count);
 	store_put_u32(bytes + SPACING_BLOCKS_AT, snapshot->spacing_blocks);
@@ -134,11 +126,7 @@ enum qr_error store_snapshot_decode(const uint8_t bytes[STORE_SNAPSHOT_HEADER_BY
 	snapshot.serial = qr_read_u64(&reader);
 	snapshot.geometry.segment_blocks = qr_read_u32(&reader);
 	snapshot.geometry.stride_blocks = qr_read_u32(&reader);
-	snapshot.base.index = qr_read_u64(&reader);
-	snapshot.base.term = qr_read_u64(&reader);
-	snapshot.base.block = qr_read_u64(&reader);
-	snapshot.base.offset = qr_read_u64(&reader);
-	snapshot.base.chain = qr_read_u64(&reader);
+	snapshot.base = store_prefix_get(&reader);
 	snapshot.state_bytes = qr_read_u32(&reader);
 	snapshot.checkpoint_count = qr_read_u32(&reader);
 	snapshot.spacing_blocks = qr_read_u32(&reader);
