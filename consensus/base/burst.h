@@ -18,9 +18,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define QR_BURST_MAX 64u      /* datagrams */
-#define QR_BURST_SPANS_MAX 3u /* of one datagram */
-#define QR_RUN_MAX 63u	      /* datagrams: older kernels count the headers against their 64 */
+#define QR_BURST_MAX 64u /* datagrams */
+#define QR_RUN_MAX 63u	 /* datagrams: older kernels count the headers against their 64 */
 #define QR_RUN_BYTES_MAX 65000u
 
 struct qr_burst_socket {
@@ -35,7 +34,7 @@ struct qr_runs {
 	unsigned count;
 	struct mmsghdr messages[QR_BURST_MAX];
 	unsigned datagrams[QR_BURST_MAX];
-	struct iovec spans[QR_BURST_MAX * QR_BURST_SPANS_MAX];
+	struct iovec spans[QR_BURST_MAX];
 	_Alignas(struct cmsghdr) uint8_t controls[QR_BURST_MAX][CMSG_SPACE(sizeof(uint16_t))];
 };
 
@@ -50,11 +49,7 @@ static inline bool qr_burst_can_segment(int fd)
 
 static inline size_t qr_datagram_bytes(const struct msghdr *datagram)
 {
-	size_t size_bytes = 0;
-
-	for (size_t i = 0; i < datagram->msg_iovlen; i++)
-		size_bytes += datagram->msg_iov[i].iov_len;
-	return size_bytes;
+	return datagram->msg_iov->iov_len;
 }
 
 /** How many of the datagrams, from the first one on, make one run. */
@@ -105,8 +100,6 @@ static inline uint32_t qr_run_segment_bytes(const struct mmsghdr *run)
 static inline void qr_runs_make(struct qr_runs *runs, const struct mmsghdr *datagrams,
 				unsigned count, bool may_join)
 {
-	struct iovec *span = runs->spans;
-
 	runs->count = 0;
 	for (unsigned at = 0; at < count; runs->count++) {
 		struct msghdr *run = &runs->messages[runs->count].msg_hdr;
@@ -118,17 +111,16 @@ static inline void qr_runs_make(struct qr_runs *runs, const struct mmsghdr *data
 			qr_run_set_segment(run, runs->controls[runs->count],
 					   (uint16_t)qr_datagram_bytes(run));
 		}
-		run->msg_iov = span;
-		for (unsigned end = at + length; at < end; at++) {
-			for (size_t i = 0; i < datagrams[at].msg_hdr.msg_iovlen; i++)
-				*span++ = datagrams[at].msg_hdr.msg_iov[i];
-		}
-		run->msg_iovlen = (size_t)(span - run->msg_iov);
+		run->msg_iov = &runs->spans[at];
+		run->msg_iovlen = length;
+		for (unsigned end = at + length; at < end; at++)
+			runs->spans[at] = *datagrams[at].msg_hdr.msg_iov;
 	}
 }
 
 /**
  * Skips the datagrams that the kernel refuses, and loses the rest when the buffer stays full.
+ * @param datagrams  each consists of one span.
  * @param count  at most QR_BURST_MAX.
  * @return how many datagrams have left.
  */

@@ -15,7 +15,7 @@ static struct {
 } receivers[RECEIVERS];
 static struct qr_burst_socket sender;
 static uint8_t bytes[QR_BURST_MAX][DATAGRAM_BYTES_MAX];
-static struct iovec spans[QR_BURST_MAX][2];
+static struct iovec spans[QR_BURST_MAX];
 static struct mmsghdr datagrams[QR_BURST_MAX];
 
 static int set_up(void **state)
@@ -49,17 +49,16 @@ static int tear_down(void **state)
 	return close(sender.fd);
 }
 
-/** Datagram `at` consists of two spans, and its bytes tell it from the others. */
+/** The bytes of datagram `at` tell it from the others. */
 static void describe(unsigned at, unsigned receiver, size_t size_bytes)
 {
 	for (size_t i = 0; i < size_bytes; i++)
 		bytes[at][i] = (uint8_t)(at + i / 7);
-	spans[at][0] = (struct iovec){bytes[at], size_bytes / 3};
-	spans[at][1] = (struct iovec){bytes[at] + size_bytes / 3, size_bytes - size_bytes / 3};
+	spans[at] = (struct iovec){bytes[at], size_bytes};
 	datagrams[at].msg_hdr = (struct msghdr){.msg_name = &receivers[receiver].address,
 						.msg_namelen = sizeof(struct sockaddr_in),
-						.msg_iov = spans[at],
-						.msg_iovlen = 2};
+						.msg_iov = &spans[at],
+						.msg_iovlen = 1};
 }
 
 static void expect(unsigned at)
