@@ -85,21 +85,15 @@ void wire_put_session_open(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_session_open(const struct wire_message *message,
 				    struct wire_session_open *ret_open)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_SESSION_OPEN);
 	struct wire_session_open open = {0};
-
-	QR_ASSERT(message->type == WIRE_SESSION_OPEN);
 
 	open.nonce[0] = qr_read_u64(&reader);
 	open.nonce[1] = qr_read_u64(&reader);
 	open.ticket.size_bytes = qr_read_u16(&reader);
 	open.ticket.data = qr_read_bytes(&reader, open.ticket.size_bytes);
 	wire_require(&reader, open.ticket.size_bytes <= WIRE_TICKET_MAX);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_open = open;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_open, &open, sizeof(open));
 }
 
 void wire_put_session_reply(struct qr_writer *writer, qr_group group,
@@ -127,10 +121,8 @@ void wire_put_session_reply(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_session_reply(const struct wire_message *message,
 				     struct wire_session_reply *ret_reply)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_SESSION_REPLY);
 	struct wire_session_reply reply = {0};
-
-	QR_ASSERT(message->type == WIRE_SESSION_REPLY);
 
 	reply.nonce[0] = qr_read_u64(&reader);
 	reply.nonce[1] = qr_read_u64(&reader);
@@ -148,11 +140,7 @@ enum qr_error wire_get_session_reply(const struct wire_message *message,
 	reply.chunk_max_bytes = qr_read_u32(&reader);
 	wire_require(&reader, reply.window_chunks <= WIRE_WINDOW_CHUNKS);
 	wire_require(&reader, reply.status != QR_OK || reply.window_chunks != 0);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_reply = reply;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_reply, &reply, sizeof(reply));
 }
 
 void wire_put_chunk(struct qr_writer *writer, qr_group group, const struct wire_chunk *chunk)
@@ -197,12 +185,10 @@ static bool is_end(const struct wire_chunk *chunk)
 
 enum qr_error wire_get_chunk(const struct wire_message *message, struct wire_chunk *ret_chunk)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_CHUNK);
 	struct wire_chunk chunk;
 	uint64_t time_or_offset;
 	uint8_t flags;
-
-	QR_ASSERT(message->type == WIRE_CHUNK);
 
 	chunk.session = qr_read_u64(&reader);
 	chunk.sequence = qr_read_u64(&reader);
@@ -316,11 +302,9 @@ void wire_put_chunk_reply(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_chunk_reply(const struct wire_message *message,
 				   struct wire_chunk_reply *ret_reply)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_CHUNK_REPLY);
 	struct wire_chunk_reply reply;
 	uint32_t number;
-
-	QR_ASSERT(message->type == WIRE_CHUNK_REPLY);
 
 	reply.session = qr_read_u64(&reader);
 	reply.sequence = qr_read_u64(&reader);

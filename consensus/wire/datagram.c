@@ -27,29 +27,16 @@ uint64_t wire_cluster_id(const char *name)
 	return id != 0 ? id : 1;
 }
 
-/** The checksum of a datagram: its header with the field at zero, what follows, and the bulk. */
-static uint32_t checksum(const uint8_t header[WIRE_HEADER_BYTES], struct qr_span messages,
-			 struct qr_span bulk)
+/** The checksum of a datagram: a copy of its header with the field at zero, and what follows. */
+static uint32_t checksum(const uint8_t header[WIRE_HEADER_BYTES], struct qr_span datagram)
 {
-	uint32_t crc = qr_crc32c(0, header, WIRE_HEADER_BYTES);
-
-	crc = qr_crc32c(crc, messages.data, messages.size_bytes);
-	return qr_crc32c(crc, bulk.data, bulk.size_bytes);
-}
-
-static struct qr_span messages_of(const uint8_t *datagram, size_t size_bytes)
-{
-	return (struct qr_span){datagram + WIRE_HEADER_BYTES, size_bytes - WIRE_HEADER_BYTES};
+	return qr_crc32c(qr_crc32c(0, header, WIRE_HEADER_BYTES), datagram.data + WIRE_HEADER_BYTES,
+			 datagram.size_bytes - WIRE_HEADER_BYTES);
 }
 
 void wire_begin(struct qr_writer *writer)
 {
 	qr_write_zeros(writer, WIRE_HEADER_BYTES);
-}
-
-size_t wire_finish(struct qr_writer *writer, const struct wire_header *header)
-{
-	return wire_finish_bulk(writer, header, (struct qr_span){0});
 }
 
 /** The header's bytes, with the checksum at zero. */
@@ -73,8 +60,7 @@ static void encode_header(uint8_t bytes[WIRE_HEADER_BYTES], const struct wire_he
 	QR_ASSERT(!fields.failed && fields.at == fields.end);
 }
 
-size_t wire_finish_bulk(struct qr_writer *writer, const struct wire_header *header,
-			struct qr_span bulk)
+size_t wire_finish(struct qr_writer *writer, const struct wire_header *header)
 {
 	size_t size_bytes = qr_writer_size(writer);
 	uint8_t bytes[WIRE_HEADER_BYTES];
@@ -84,12 +70,11 @@ size_t wire_finish_bulk(struct qr_writer *writer, const struct wire_header *head
 	QR_ASSERT(header->from <= QR_NODE_MAX && header->to <= QR_NODE_MAX);
 	QR_ASSERT(header->source == WIRE_FROM_CLIENT || header->from != 0);
 
-	if (writer->failed || size_bytes > WIRE_DATAGRAM_MAX ||
-	    bulk.size_bytes > WIRE_DATAGRAM_MAX - size_bytes)
+	if (writer->failed || size_bytes > WIRE_DATAGRAM_MAX)
 		return 0;
 
-	encode_header(bytes, header, size_bytes + bulk.size_bytes);
-	qr_write_u32(&field, checksum(bytes, messages_of(writer->start, size_bytes), bulk));
+	encode_header(bytes, header, size_bytes);
+	qr_write_u32(&field, checksum(bytes, (struct qr_span){writer->start, size_bytes}));
 	memcpy(writer->start, bytes, sizeof(bytes));
 	return size_bytes;
 }
@@ -98,7 +83,6 @@ enum qr_error wire_open(struct qr_span datagram, struct wire_header *ret_header,
 			struct qr_reader *ret_messages)
 {
 	struct qr_reader reader = qr_reader_over(datagram.data, datagram.size_bytes);
-	const struct qr_span none = {0};
 	uint8_t bytes[WIRE_HEADER_BYTES];
 	struct wire_header header;
 	uint32_t crc;
@@ -125,7 +109,7 @@ enum qr_error wire_open(struct qr_span datagram, struct wire_header *ret_header,
 		return QR_MALFORMED;
 	memcpy(bytes, datagram.data, sizeof(bytes));
 	memset(bytes + CRC_AT, 0, sizeof(uint32_t));
-	if (checksum(bytes, messages_of(datagram.data, datagram.size_bytes), none) != crc)
+	if (checksum(bytes, datagram) != crc)
 		return QR_CHECKSUM;
 
 	*ret_header = header;

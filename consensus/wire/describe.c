@@ -42,33 +42,24 @@ void wire_put_describe(struct qr_writer *writer, const struct wire_describe *des
 enum qr_error wire_get_describe(const struct wire_message *message,
 				struct wire_describe *ret_describe)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_DESCRIBE);
 	struct wire_describe describe;
-
-	QR_ASSERT(message->type == WIRE_DESCRIBE);
 
 	describe.request = qr_read_u64(&reader);
 	describe.first = qr_read_u32(&reader);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_describe = describe;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_describe, &describe, sizeof(describe));
 }
 
 static void put_partition(struct qr_writer *writer, const struct wire_partition *partition)
 {
-	size_t name_bytes = strlen(partition->name);
-
-	QR_ASSERT(name_bytes > 0 && name_bytes <= WIRE_NAME_MAX);
+	QR_ASSERT(partition->name[0] != '\0' && strlen(partition->name) <= WIRE_NAME_MAX);
 
 	qr_write_u32(writer, partition->group);
 	qr_write_u32(writer, partition->partition);
 	qr_write_u64(writer, partition->replicas);
 	qr_write_u8(writer, partition->leader);
 	qr_write_u8(writer, partition->durability);
-	qr_write_u8(writer, (uint8_t)name_bytes);
-	qr_write_bytes(writer, partition->name, name_bytes);
+	qr_name_write(writer, partition->name);
 }
 
 static void get_partition(struct qr_reader *reader, struct wire_partition *ret_partition)
@@ -184,19 +175,16 @@ void wire_put_description(struct qr_writer *writer, const struct wire_descriptio
 		put_partition(writer, &description->partitions[i]);
 	for (uint32_t i = 0; i < description->node_count; i++)
 		put_endpoint(writer, &description->nodes[i]);
-	if (description->rows.size_bytes != 0)
-		qr_write_bytes(writer, description->rows.data, description->rows.size_bytes);
+	qr_write_bytes(writer, description->rows.data, description->rows.size_bytes);
 	wire_message_end(writer, header, 0);
 }
 
 enum qr_error wire_get_description(const struct wire_message *message,
 				   struct wire_description *ret_description)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_DESCRIPTION);
 	struct wire_description description = {0};
 	qr_nodes known = 0;
-
-	QR_ASSERT(message->type == WIRE_DESCRIPTION);
 
 	description.request = qr_read_u64(&reader);
 	description.total = qr_read_u32(&reader);
@@ -215,11 +203,7 @@ enum qr_error wire_get_description(const struct wire_message *message,
 		get_endpoint(&reader, &description.nodes[i], &known);
 	if (wire_wants_rows(description.first, WIRE_ROWS))
 		description.rows = wire_read_rest(&reader);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_description = description;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_description, &description, sizeof(description));
 }
 
 /* ---- ADDRESSES, VERSION and ADVERTISED ---- */
@@ -265,24 +249,9 @@ void wire_put_addresses(struct qr_writer *writer, const struct wire_description 
 		put_advertised(writer, description);
 }
 
-/** Read the header of the next message, if it has this type. */
-static bool enter(struct qr_reader *messages, uint8_t type, size_t *ret_body_bytes)
-{
-	if (messages->failed || messages->at == messages->end || *messages->at != type)
-		return false;
-	(void)qr_read_u8(messages);
-	wire_read_zeros(messages, 1);
-	*ret_body_bytes = qr_read_u16(messages);
-	wire_read_zeros(messages, sizeof(qr_group));
-	return true;
-}
-
 static void get_address(struct qr_reader *reader, struct wire_address *ret_address)
 {
-	const uint8_t *ip = qr_read_bytes(reader, sizeof(ret_address->ip));
-
-	if (ip != NULL)
-		memcpy(ret_address->ip.bytes, ip, sizeof(ret_address->ip));
+	wire_read_ip(reader, &ret_address->ip);
 	ret_address->port = qr_read_u16(reader);
 }
 
@@ -313,24 +282,21 @@ enum qr_error wire_next_addresses(struct qr_reader *messages, struct wire_descri
 	uint64_t digest = 0;
 	size_t body_bytes;
 
-	if (!enter(messages, WIRE_ADDRESSES, &body_bytes))
+	if (!wire_enter_groupless(messages, WIRE_ADDRESSES, &body_bytes))
 		return QR_AGAIN;
 	wire_require(messages, body_bytes == (size_t)description->node_count * ADDRESS_BYTES);
 	memcpy(nodes, description->nodes, sizeof(nodes));
 	for (uint32_t i = 0; i < description->node_count; i++) {
-		const uint8_t *ip = qr_read_bytes(messages, sizeof(struct qr_ip));
-
-		if (!messages->failed)
-			memcpy(nodes[i].ip.bytes, ip, sizeof(struct qr_ip));
+		wire_read_ip(messages, &nodes[i].ip);
 		nodes[i].datagram_max = qr_read_u16(messages);
 		wire_require(messages, nodes[i].datagram_max >= WIRE_DATAGRAM_MIN);
 	}
-	if (enter(messages, WIRE_LAYOUT_VERSION, &body_bytes)) {
+	if (wire_enter_groupless(messages, WIRE_LAYOUT_VERSION, &body_bytes)) {
 		version = qr_read_u64(messages);
 		digest = qr_read_u64(messages);
 		wire_require(messages, body_bytes == VERSION_BYTES && digest != 0);
 	}
-	if (enter(messages, WIRE_ADVERTISED, &body_bytes))
+	if (wire_enter_groupless(messages, WIRE_ADVERTISED, &body_bytes))
 		get_advertised(messages, body_bytes, nodes, description->node_count);
 	if (messages->failed)
 		return QR_MALFORMED;

@@ -1,6 +1,5 @@
 /* CURSOR, HEARTBEAT and their replies. Owns no state. The byte tables are docs/formats/wire.md. */
 #include "consensus/wire/groups.h"
-#include "consensus/base/assert.h"
 #include "consensus/wire/message.h"
 
 enum reply_flag { IS_CLAIMED = 1, HAS_AGES = 2, HAS_PAGE = 4 };
@@ -36,10 +35,9 @@ void wire_put_cursor(struct qr_writer *writer, qr_group group, const struct wire
 
 enum qr_error wire_get_cursor(const struct wire_message *message, struct wire_cursor *ret_request)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_CURSOR);
 	struct wire_cursor request;
 
-	QR_ASSERT(message->type == WIRE_CURSOR);
 	request.request = qr_read_u64(&reader);
 	request.op = (enum wire_cursor_op)wire_read_at_most(&reader, WIRE_CURSOR_DELETE);
 	request.slot = wire_read_at_most(&reader, QR_CURSORS_SMALL - 1);
@@ -55,10 +53,7 @@ enum qr_error wire_get_cursor(const struct wire_message *message, struct wire_cu
 					      small_slot((uint32_t)request.offset) == request.slot);
 		request.slot = (uint32_t)request.offset;
 	}
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_request = request;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_request, &request, sizeof(request));
 }
 
 static void write_ages(struct qr_writer *writer, const struct wire_ages *ages)
@@ -118,11 +113,10 @@ void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 				    struct wire_cursor_reply *ret_reply)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_CURSOR_REPLY);
 	struct wire_cursor_reply reply = {0};
 	uint8_t flags;
 
-	QR_ASSERT(message->type == WIRE_CURSOR_REPLY);
 	reply.request = qr_read_u64(&reader);
 	reply.status = wire_read_status(&reader);
 	reply.leader = wire_read_node(&reader);
@@ -144,10 +138,7 @@ enum qr_error wire_get_cursor_reply(const struct wire_message *message,
 	wire_require(&reader, reply.page.size_bytes == qr_reader_left(&reader));
 	while (!reader.failed && qr_reader_left(&reader) != 0)
 		(void)qr_cursor_read(&reader);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_reply = reply;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_reply, &reply, sizeof(reply));
 }
 
 bool wire_cursor_reply_next(struct wire_cursor_reply *reply)
@@ -191,10 +182,9 @@ void wire_put_heartbeat(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_heartbeat(const struct wire_message *message,
 				 struct wire_heartbeat *ret_heartbeat)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_HEARTBEAT);
 	struct wire_heartbeat heartbeat;
 
-	QR_ASSERT(message->type == WIRE_HEARTBEAT);
 	heartbeat.request = qr_read_u64(&reader);
 	heartbeat.member = qr_read_u64(&reader);
 	heartbeat.lease_ms = qr_read_u32(&reader);
@@ -204,10 +194,7 @@ enum qr_error wire_get_heartbeat(const struct wire_message *message,
 	wire_require(&reader, heartbeat.name[0] != '\0' &&
 				      heartbeat.lease_ms <= WIRE_LEASE_MAX_MS &&
 				      heartbeat.partitions <= WIRE_SHARE_PARTITIONS);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_heartbeat = heartbeat;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_heartbeat, &heartbeat, sizeof(heartbeat));
 }
 
 void wire_put_assignment(struct qr_writer *writer, qr_group group,
@@ -227,18 +214,14 @@ void wire_put_assignment(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_assignment(const struct wire_message *message,
 				  struct wire_assignment *ret_assignment)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_ASSIGNMENT);
 	struct wire_assignment assignment;
 
-	QR_ASSERT(message->type == WIRE_ASSIGNMENT);
 	assignment.request = qr_read_u64(&reader);
 	assignment.status = wire_read_status(&reader);
 	assignment.leader = wire_read_node(&reader);
 	assignment.is_complete = wire_read_bool(&reader);
 	assignment.members = qr_read_u16(&reader);
 	read_share(&reader, &assignment.granted);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_assignment = assignment;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_assignment, &assignment, sizeof(assignment));
 }

@@ -15,8 +15,7 @@ void wire_put_layout(struct qr_writer *writer, const struct wire_layout *layout)
 	qr_write_u32(writer, layout->offset);
 	qr_write_u8(writer, (uint8_t)layout->kind);
 	qr_write_zeros(writer, 3);
-	if (layout->bulk.size_bytes != 0)
-		qr_write_bytes(writer, layout->bulk.data, layout->bulk.size_bytes);
+	qr_write_bytes(writer, layout->bulk.data, layout->bulk.size_bytes);
 	wire_message_end(writer, header, 0);
 }
 
@@ -39,11 +38,7 @@ enum qr_error wire_get_layout(const struct qr_reader *messages, struct wire_layo
 	wire_require(&reader, layout.kind == WIRE_LAYOUT_ANSWER
 				      ? layout.offset + layout.bulk.size_bytes <= layout.total_bytes
 				      : layout.bulk.size_bytes == 0);
-	if (reader.failed)
-		return QR_MALFORMED;
-
-	*ret_layout = layout;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_layout, &layout, sizeof(layout));
 }
 
 void wire_put_deleted(struct qr_writer *writer, qr_group group)

@@ -3,7 +3,6 @@
  * docs/formats/wire.md.
  */
 #include "consensus/wire/members.h"
-#include "consensus/base/assert.h"
 #include "consensus/wire/message.h"
 
 void wire_put_members(struct qr_writer *writer, qr_group group, const struct wire_members *members)
@@ -22,10 +21,8 @@ void wire_put_members(struct qr_writer *writer, qr_group group, const struct wir
 
 enum qr_error wire_get_members(const struct wire_message *message, struct wire_members *ret_members)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_MEMBERS);
 	struct wire_members members;
-
-	QR_ASSERT(message->type == WIRE_MEMBERS);
 
 	members.request = qr_read_u64(&reader);
 	members.op = (enum wire_members_op)wire_read_at_most(&reader, WIRE_MEMBERS_CONTINUE);
@@ -34,11 +31,7 @@ enum qr_error wire_get_members(const struct wire_message *message, struct wire_m
 	members.known = qr_read_u64(&reader);
 	members.voters = qr_read_u64(&reader);
 	members.learners = qr_read_u64(&reader);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_members = members;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_members, &members, sizeof(members));
 }
 
 void wire_put_members_reply(struct qr_writer *writer, qr_group group,
@@ -64,10 +57,8 @@ void wire_put_members_reply(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_members_reply(const struct wire_message *message,
 				     struct wire_members_reply *ret_reply)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_MEMBERS_REPLY);
 	struct wire_members_reply reply;
-
-	QR_ASSERT(message->type == WIRE_MEMBERS_REPLY);
 
 	reply.request = qr_read_u64(&reader);
 	reply.status = wire_read_status(&reader);
@@ -81,9 +72,5 @@ enum qr_error wire_get_members_reply(const struct wire_message *message,
 	reply.configuration = (struct qr_configuration){.voters = qr_read_u64(&reader)};
 	reply.configuration.voters_outgoing = qr_read_u64(&reader);
 	reply.configuration.learners = qr_read_u64(&reader);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_reply = reply;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_reply, &reply, sizeof(reply));
 }

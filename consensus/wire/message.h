@@ -11,6 +11,8 @@
 #ifndef QR_WIRE_MESSAGE_H
 #define QR_WIRE_MESSAGE_H
 
+#include "consensus/base/assert.h"
+#include "consensus/base/ip.h"
 #include "consensus/wire/wire.h"
 
 #define WIRE_BODY_MAX (WIRE_DATAGRAM_MAX - WIRE_HEADER_BYTES - WIRE_MESSAGE_HEADER_BYTES)
@@ -51,8 +53,10 @@ static inline void wire_message_end(struct qr_writer *writer, uint8_t *header, s
 	qr_write_u16(&field, (uint16_t)(body_bytes + bulk_bytes));
 }
 
-static inline struct qr_reader wire_message_reader(const struct wire_message *message)
+static inline struct qr_reader wire_message_reader(const struct wire_message *message,
+						   enum wire_type type)
 {
+	QR_ASSERT(message->type == type);
 	return qr_reader_over(message->body.data, message->body.size_bytes);
 }
 
@@ -60,6 +64,19 @@ static inline struct qr_reader wire_message_reader(const struct wire_message *me
 static inline bool wire_message_is_whole(const struct qr_reader *reader)
 {
 	return !reader->failed && reader->at == reader->end;
+}
+
+/**
+ * End a decoder: copy its result to the caller only if the body was whole. The decoders of frequent
+ * messages assign their result instead, so that it can stay in registers.
+ */
+static inline enum qr_error wire_message_accept(const struct qr_reader *reader, void *ret_decoded,
+						const void *decoded, size_t size_bytes)
+{
+	if (!wire_message_is_whole(reader))
+		return QR_MALFORMED;
+	memcpy(ret_decoded, decoded, size_bytes);
+	return QR_OK;
 }
 
 /** Mark the body as wrong unless `holds`. */
@@ -112,19 +129,45 @@ static inline void wire_read_zeros(struct qr_reader *reader, size_t size_bytes)
 	wire_require(reader, any == 0);
 }
 
-/** Read the header of a message that fills its datagram. Returns false if it has another type. */
-static inline bool wire_enter_last(struct qr_reader *reader, uint8_t type, qr_group *ret_group)
+/** Read the header of the next message. Returns false if the message has another type. */
+static inline bool wire_enter(struct qr_reader *reader, uint8_t type, size_t *ret_body_bytes,
+			      qr_group *ret_group)
 {
-	size_t body_bytes;
-
 	if (qr_reader_left(reader) == 0 || *reader->at != type)
 		return false;
 	(void)qr_read_u8(reader);
 	wire_read_zeros(reader, 1);
-	body_bytes = qr_read_u16(reader);
+	*ret_body_bytes = qr_read_u16(reader);
 	*ret_group = qr_read_u32(reader);
+	return true;
+}
+
+/** Like wire_enter, for a message of no group. */
+static inline bool wire_enter_groupless(struct qr_reader *reader, uint8_t type,
+					size_t *ret_body_bytes)
+{
+	qr_group group = 0;
+	bool is_found = wire_enter(reader, type, ret_body_bytes, &group);
+
+	wire_require(reader, group == 0);
+	return is_found;
+}
+
+/** Like wire_enter, for a message that fills the rest of its datagram. */
+static inline bool wire_enter_last(struct qr_reader *reader, uint8_t type, qr_group *ret_group)
+{
+	size_t body_bytes;
+
+	if (!wire_enter(reader, type, &body_bytes, ret_group))
+		return false;
 	wire_require(reader, body_bytes == qr_reader_left(reader));
 	return true;
+}
+
+static inline void wire_read_ip(struct qr_reader *reader, struct qr_ip *ret_ip)
+{
+	for (size_t i = 0; i < sizeof(ret_ip->bytes); i++)
+		ret_ip->bytes[i] = qr_read_u8(reader);
 }
 
 /** All that is left. */

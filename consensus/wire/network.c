@@ -34,7 +34,7 @@ void wire_put_probe(struct qr_writer *writer, const struct wire_probe *probe)
 
 enum qr_error wire_get_probe(const struct wire_message *message, struct wire_probe *probe)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_PROBE);
 
 	probe->series = qr_read_u64(&reader);
 	probe->sent_ns = qr_read_u64(&reader);
@@ -60,7 +60,7 @@ void wire_put_path(struct qr_writer *writer, const struct wire_path *path)
 
 enum qr_error wire_get_path(const struct wire_message *message, struct wire_path *path)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_PATH);
 
 	path->request = qr_read_u64(&reader);
 	path->series = qr_read_u64(&reader);
@@ -100,15 +100,9 @@ void wire_put_path_reply(struct qr_writer *writer, const struct wire_path_reply 
 	wire_message_end(writer, header, 0);
 }
 
-static void read_ip(struct qr_reader *reader, struct qr_ip *ip)
-{
-	for (size_t i = 0; i < sizeof(ip->bytes); i++)
-		ip->bytes[i] = qr_read_u8(reader);
-}
-
 enum qr_error wire_get_path_reply(const struct wire_message *message, struct wire_path_reply *reply)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_PATH_REPLY);
 
 	reply->request = qr_read_u64(&reader);
 	reply->series.sent = qr_read_u16(&reader);
@@ -127,8 +121,8 @@ enum qr_error wire_get_path_reply(const struct wire_message *message, struct wir
 	reply->card.peer_port = qr_read_u16(&reader);
 	reply->card.resolved = qr_read_u64(&reader);
 	reply->card.handed_over = qr_read_u64(&reader);
-	read_ip(&reader, &reply->card.ip);
-	read_ip(&reader, &reply->card.gateway);
-	read_ip(&reader, &reply->peer_ip);
+	wire_read_ip(&reader, &reply->card.ip);
+	wire_read_ip(&reader, &reply->card.gateway);
+	wire_read_ip(&reader, &reply->peer_ip);
 	return wire_message_is_whole(&reader) ? QR_OK : QR_MALFORMED;
 }

@@ -49,10 +49,8 @@ void wire_put_raft(struct qr_writer *writer, qr_group group, const struct qr_mes
 
 enum qr_error wire_get_raft(const struct wire_message *message, struct qr_message *ret_raft)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_RAFT);
 	struct qr_message raft = {0};
-
-	QR_ASSERT(message->type == WIRE_RAFT);
 
 	raft.kind = (enum qr_message_kind)wire_read_at_most(&reader, QR_MESSAGE_MAX);
 	raft.reject = wire_read_bool(&reader);
@@ -103,10 +101,8 @@ void wire_put_fragment(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_fragment(const struct wire_message *message,
 				struct wire_fragment *ret_fragment)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_FRAGMENT);
 	struct wire_fragment fragment;
-
-	QR_ASSERT(message->type == WIRE_FRAGMENT);
 
 	fragment.term = qr_read_u64(&reader);
 	fragment.supply = (fragment.term & SUPPLY_BIT) != 0;
@@ -154,10 +150,8 @@ void wire_put_ack(struct qr_writer *writer, qr_group group, const struct wire_ac
 
 enum qr_error wire_get_ack(const struct wire_message *message, struct wire_ack *ret_ack)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_ACK);
 	struct wire_ack ack;
-
-	QR_ASSERT(message->type == WIRE_ACK);
 
 	ack.term = qr_read_u64(&reader);
 	ack.received = qr_read_u64(&reader);
@@ -201,10 +195,8 @@ void wire_put_fetch(struct qr_writer *writer, qr_group group, const struct wire_
 
 enum qr_error wire_get_fetch(const struct wire_message *message, struct wire_fetch *ret_fetch)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_FETCH);
 	struct wire_fetch fetch;
-
-	QR_ASSERT(message->type == WIRE_FETCH);
 
 	fetch.index = qr_read_u64(&reader);
 	fetch.block = qr_read_u64(&reader);
@@ -216,11 +208,7 @@ enum qr_error wire_get_fetch(const struct wire_message *message, struct wire_fet
 	wire_require(&reader, fetch.index != 0);
 	wire_require(&reader, fetch.size_bytes != 0);
 	wire_require(&reader, (fetch.committed_index == 0) == (fetch.committed_term == 0));
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_fetch = fetch;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_fetch, &fetch, sizeof(fetch));
 }
 
 void wire_put_fetched(struct qr_writer *writer, qr_group group, const struct wire_fetched *fetched)
@@ -240,10 +228,8 @@ void wire_put_fetched(struct qr_writer *writer, qr_group group, const struct wir
 
 enum qr_error wire_get_fetched(const struct wire_message *message, struct wire_fetched *ret_fetched)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_FETCHED);
 	struct wire_fetched fetched;
-
-	QR_ASSERT(message->type == WIRE_FETCHED);
 
 	fetched.index = qr_read_u64(&reader);
 	fetched.block = qr_read_u64(&reader);
@@ -258,11 +244,7 @@ enum qr_error wire_get_fetched(const struct wire_message *message, struct wire_f
 		wire_require(&reader,
 			     fetched.bulk.size_bytes <= fetched.entry_bytes - fetched.offset);
 	}
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_fetched = fetched;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_fetched, &fetched, sizeof(fetched));
 }
 
 void wire_put_digest(struct qr_writer *writer, qr_group group, const struct wire_digest *digest)
@@ -280,15 +262,12 @@ enum qr_error wire_next_digest(struct qr_reader *messages, qr_group *ret_group,
 			       struct wire_digest *ret_digest)
 {
 	struct wire_digest digest;
+	size_t body_bytes;
 	qr_group group;
 
-	if (messages->failed || messages->at == messages->end || *messages->at != WIRE_DIGEST)
+	if (!wire_enter(messages, WIRE_DIGEST, &body_bytes, &group))
 		return QR_AGAIN;
-	(void)qr_read_u8(messages);
-	wire_read_zeros(messages, 1);
-	wire_require(messages,
-		     qr_read_u16(messages) == WIRE_DIGEST_BYTES - WIRE_MESSAGE_HEADER_BYTES);
-	group = qr_read_u32(messages);
+	wire_require(messages, body_bytes == WIRE_DIGEST_BYTES - WIRE_MESSAGE_HEADER_BYTES);
 	digest.index = qr_read_u64(messages);
 	digest.chain = qr_read_u64(messages);
 	digest.kind = (enum wire_digest_kind)wire_read_at_most(messages, WIRE_DIGEST_GONE);
@@ -343,11 +322,7 @@ enum qr_error wire_get_clock(const struct qr_reader *messages, struct wire_clock
 	clock.leap_ns = has_leap ? qr_read_u64(&reader) : 0;
 	clock.steady_ns = has_leap ? qr_read_u64(&reader) : 0;
 	wire_require(&reader, clock.time_ns != 0 && has_leap == (clock.steady_ns != 0));
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_clock = clock;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_clock, &clock, sizeof(clock));
 }
 
 void wire_put_watch(struct qr_writer *writer, const struct wire_watch *watch)
@@ -382,11 +357,7 @@ enum qr_error wire_get_watch(const struct qr_reader *messages, struct wire_watch
 		watch.times.slowness_ns = qr_read_u64(&reader);
 		wire_require(&reader, watch.times.sent_ns != 0);
 	}
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_watch = watch;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_watch, &watch, sizeof(watch));
 }
 
 void wire_put_history(struct qr_writer *writer, const struct wire_history *message)
@@ -411,14 +382,11 @@ enum qr_error wire_get_history(const struct qr_reader *messages, struct wire_his
 	message.history = qr_history_read(&reader);
 	message.nodes = qr_read_u64(&reader);
 	message.foreign = qr_read_u64(&reader);
-	flags = qr_read_u8(&reader);
+	flags = wire_read_at_most(&reader, 3);
 	message.wants_reply = (flags & 1) != 0;
 	message.is_replaced = (flags & 2) != 0;
-	if (reader.failed || qr_reader_left(&reader) != 0 || flags > 3 ||
-	    qr_nodes_has(message.nodes | message.foreign, 0))
-		return QR_MALFORMED;
-	*ret_message = message;
-	return QR_OK;
+	wire_require(&reader, !qr_nodes_has(message.nodes | message.foreign, 0));
+	return wire_message_accept(&reader, ret_message, &message, sizeof(message));
 }
 
 void wire_next_history(struct qr_reader *rest, struct wire_status_reply *status)

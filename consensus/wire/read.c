@@ -59,10 +59,8 @@ unsigned wire_next_read_copies(struct qr_reader *rest, const struct wire_message
 
 enum qr_error wire_get_read(const struct wire_message *message, struct wire_read *ret_read)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_READ);
 	struct wire_read read = {0};
-
-	QR_ASSERT(message->type == WIRE_READ);
 
 	read.request = qr_read_u64(&reader);
 	read.offset = qr_read_u64(&reader);
@@ -138,11 +136,9 @@ static bool slice_is_sound(const struct wire_records *records)
 
 enum qr_error wire_get_records(const struct wire_message *message, struct wire_records *ret_records)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_RECORDS);
 	struct wire_records records;
 	uint8_t kind;
-
-	QR_ASSERT(message->type == WIRE_RECORDS);
 
 	records.request = qr_read_u64(&reader);
 	records.offset = qr_read_u64(&reader);
@@ -179,17 +175,11 @@ void wire_put_tail(struct qr_writer *writer, qr_group group, const struct wire_t
 
 enum qr_error wire_get_tail(const struct wire_message *message, struct wire_tail *ret_tail)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_TAIL);
 	struct wire_tail tail;
 
-	QR_ASSERT(message->type == WIRE_TAIL);
-
 	tail.request = qr_read_u64(&reader);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_tail = tail;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_tail, &tail, sizeof(tail));
 }
 
 void wire_put_search(struct qr_writer *writer, qr_group group, const struct wire_search *search)
@@ -244,23 +234,20 @@ void wire_put_tail_reply(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_tail_reply(const struct wire_message *message,
 				  struct wire_tail_reply *ret_reply)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_TAIL_REPLY);
 	struct wire_tail_reply reply = {0};
-	uint8_t has_holder;
-
-	QR_ASSERT(message->type == WIRE_TAIL_REPLY);
+	bool has_holder;
 
 	reply.request = qr_read_u64(&reader);
 	reply.start = qr_read_u64(&reader);
 	reply.end = qr_read_u64(&reader);
 	reply.status = wire_read_status(&reader);
 	reply.leader = wire_read_node(&reader);
-	has_holder = qr_read_u8(&reader);
-	wire_require(&reader, has_holder <= 1);
+	has_holder = wire_read_bool(&reader);
 	wire_read_zeros(&reader, 5);
-	if (has_holder != 0)
+	if (has_holder)
 		reply.holder = wire_read_holder(&reader);
-	reply.interval.is_present = has_holder == 0 && qr_reader_left(&reader) != 0;
+	reply.interval.is_present = !has_holder && qr_reader_left(&reader) != 0;
 	if (reply.interval.is_present) {
 		reply.interval.first = qr_read_u64(&reader);
 		reply.interval.end = qr_read_u64(&reader);
@@ -268,11 +255,7 @@ enum qr_error wire_get_tail_reply(const struct wire_message *message,
 	}
 	wire_require(&reader,
 		     reply.start <= reply.end && reply.interval.first <= reply.interval.end);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_reply = reply;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_reply, &reply, sizeof(reply));
 }
 
 void wire_put_wait(struct qr_writer *writer, const struct wire_wait *wait)
@@ -292,10 +275,8 @@ void wire_put_wait(struct qr_writer *writer, const struct wire_wait *wait)
 
 enum qr_error wire_get_wait(const struct wire_message *message, struct wire_wait *ret_wait)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_WAIT);
 	struct wire_wait wait = {0};
-
-	QR_ASSERT(message->type == WIRE_WAIT);
 
 	wait.request = qr_read_u64(&reader);
 	wait.count = wire_read_at_most(&reader, WIRE_WAIT_GROUPS);
@@ -304,11 +285,8 @@ enum qr_error wire_get_wait(const struct wire_message *message, struct wire_wait
 		wait.groups[i].group = qr_read_u32(&reader);
 		wait.groups[i].offset = qr_read_u64(&reader);
 	}
-	if (!wire_message_is_whole(&reader) || wait.request == 0)
-		return QR_MALFORMED;
-
-	*ret_wait = wait;
-	return QR_OK;
+	wire_require(&reader, wait.request != 0);
+	return wire_message_accept(&reader, ret_wait, &wait, sizeof(wait));
 }
 
 void wire_put_news(struct qr_writer *writer, const struct wire_news *news)
@@ -328,10 +306,8 @@ void wire_put_news(struct qr_writer *writer, const struct wire_news *news)
 
 enum qr_error wire_get_news(const struct wire_message *message, struct wire_news *ret_news)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_NEWS);
 	struct wire_news news = {0};
-
-	QR_ASSERT(message->type == WIRE_NEWS);
 
 	news.request = qr_read_u64(&reader);
 	news.declined = qr_read_u64(&reader);
@@ -342,9 +318,5 @@ enum qr_error wire_get_news(const struct wire_message *message, struct wire_news
 		news.groups[i] = qr_read_u32(&reader);
 	wire_require(&reader,
 		     news.request != 0 ? news.count == 0 : news.declined == 0 && !news.is_full);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_news = news;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_news, &news, sizeof(news));
 }

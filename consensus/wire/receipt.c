@@ -3,7 +3,6 @@
  */
 #include "consensus/wire/receipt.h"
 
-#include "consensus/base/assert.h"
 #include "consensus/wire/message.h"
 
 #define WORDS (WIRE_RECEIPT_SERIALS / 64)
@@ -39,16 +38,12 @@ void wire_put_ping(struct qr_writer *writer, uint16_t serial)
 
 enum qr_error wire_get_ping(const struct wire_message *message, uint16_t *ret_serial)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_PING);
 	uint16_t serial = qr_read_u16(&reader);
 
-	QR_ASSERT(message->type == WIRE_PING);
 	wire_read_zeros(&reader, 2);
 	wire_require(&reader, message->group == 0);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_serial = serial;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_serial, &serial, sizeof(serial));
 }
 
 void wire_put_receipt(struct qr_writer *writer, const struct wire_receipt *receipt)
@@ -66,10 +61,9 @@ void wire_put_receipt(struct qr_writer *writer, const struct wire_receipt *recei
 
 enum qr_error wire_get_receipt(const struct wire_message *message, struct wire_receipt *ret_receipt)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_RECEIPT);
 	struct wire_receipt receipt;
 
-	QR_ASSERT(message->type == WIRE_RECEIPT);
 	receipt.highest = qr_read_u16(&reader);
 	receipt.core = qr_read_u8(&reader);
 	wire_read_zeros(&reader, 1);

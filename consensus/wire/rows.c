@@ -73,12 +73,8 @@ struct qr_reader wire_rows_next(struct wire_rows *rows)
 /** Take the next message's body, if the message has that type. */
 static bool take_body(struct qr_reader *messages, uint8_t type, struct qr_span *ret_body)
 {
-	if (qr_reader_left(messages) == 0 || *messages->at != type)
+	if (!wire_enter_groupless(messages, type, &ret_body->size_bytes))
 		return false;
-	(void)qr_read_u8(messages);
-	wire_read_zeros(messages, 1);
-	ret_body->size_bytes = qr_read_u16(messages);
-	wire_read_zeros(messages, sizeof(qr_group));
 	ret_body->data = qr_read_bytes(messages, ret_body->size_bytes);
 	return !messages->failed;
 }

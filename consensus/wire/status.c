@@ -40,18 +40,12 @@ void wire_put_status(struct qr_writer *writer, const struct wire_status *status)
 
 enum qr_error wire_get_status(const struct wire_message *message, struct wire_status *ret_status)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_STATUS);
 	struct wire_status status;
-
-	QR_ASSERT(message->type == WIRE_STATUS);
 
 	status.request = qr_read_u64(&reader);
 	status.first = qr_read_u32(&reader);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_status = status;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_status, &status, sizeof(status));
 }
 
 /* The low half of a byte is in force, and the high half is wanted. */
@@ -239,18 +233,15 @@ void wire_put_status_reply(struct qr_writer *writer, const struct wire_status_re
 		wire_put_health(writer, &reply->health);
 		qr_write_u32(writer, reply->role_changes);
 	}
-	if (reply->rows.size_bytes != 0)
-		qr_write_bytes(writer, reply->rows.data, reply->rows.size_bytes);
+	qr_write_bytes(writer, reply->rows.data, reply->rows.size_bytes);
 	wire_message_end(writer, header, 0);
 }
 
 enum qr_error wire_get_status_reply(const struct wire_message *message,
 				    struct wire_status_reply *ret_reply)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_STATUS_REPLY);
 	struct wire_status_reply reply = {0};
-
-	QR_ASSERT(message->type == WIRE_STATUS_REPLY);
 
 	reply.request = qr_read_u64(&reader);
 	reply.node = wire_read_node(&reader);
@@ -271,9 +262,5 @@ enum qr_error wire_get_status_reply(const struct wire_message *message,
 	}
 	if (reply.form != WIRE_FORM_COUNTERS)
 		reply.rows = wire_read_rest(&reader);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_reply = reply;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_reply, &reply, sizeof(reply));
 }

@@ -65,7 +65,7 @@ bool wire_is_participant(struct qr_span participants, qr_group group)
 	return false;
 }
 
-void wire_put_claim(struct qr_writer *writer, const struct wire_claim *claim)
+static void put_claim(struct qr_writer *writer, const struct wire_claim *claim)
 {
 	qr_note_write(writer, &claim->note);
 	qr_name_write(writer, claim->name);
@@ -76,7 +76,7 @@ void wire_put_claim(struct qr_writer *writer, const struct wire_claim *claim)
 	qr_write_u64(writer, claim->until);
 }
 
-void wire_read_claim(struct qr_reader *reader, struct wire_claim *ret_claim)
+static void read_claim(struct qr_reader *reader, struct wire_claim *ret_claim)
 {
 	*ret_claim = (struct wire_claim){0};
 	qr_note_read(reader, &ret_claim->note);
@@ -103,8 +103,8 @@ void wire_put_part(struct qr_writer *writer, const struct wire_part *part)
 	qr_write_u32(writer, part->timeout_ms);
 	if (has_expected)
 		qr_write_u64(writer, part->expected);
-	wire_put_claim(writer, &part->holder);
-	wire_put_claim(writer, &part->offset);
+	put_claim(writer, &part->holder);
+	put_claim(writer, &part->offset);
 	qr_write_u8(writer, (uint8_t)part->forget_count);
 	for (uint32_t f = 0; f < part->forget_count; f++)
 		qr_write_u64(writer, part->forgets[f]);
@@ -132,8 +132,8 @@ enum qr_error wire_next_part(struct qr_reader *body, struct wire_part *ret_part)
 	wire_require(&reader,
 		     (flags & HAS_EXPECTED) == 0 ||
 			     (ret_part->is_first && ret_part->expected != WIRE_ANY_OFFSET));
-	wire_read_claim(&reader, &ret_part->holder);
-	wire_read_claim(&reader, &ret_part->offset);
+	read_claim(&reader, &ret_part->holder);
+	read_claim(&reader, &ret_part->offset);
 	ret_part->forget_count = wire_read_at_most(&reader, WIRE_FORGETS_MAX);
 	for (uint32_t f = 0; f < ret_part->forget_count; f++)
 		ret_part->forgets[f] = qr_read_u64(&reader);
@@ -168,10 +168,9 @@ void wire_put_step(struct qr_writer *writer, qr_group group, const struct wire_s
 
 enum qr_error wire_get_step(const struct wire_message *message, struct wire_step *ret_step)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_STEP);
 	struct wire_step step = {0};
 
-	QR_ASSERT(message->type == WIRE_STEP);
 	step.request = qr_read_u64(&reader);
 	step.op = (enum wire_step_op)wire_read_at_most(&reader, WIRE_STEP_LIST);
 	step.id = read_id(&reader);
@@ -185,10 +184,7 @@ enum qr_error wire_get_step(const struct wire_message *message, struct wire_step
 		step.page = qr_read_u32(&reader);
 		wire_require(&reader, step.page != 0);
 	}
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_step = step;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_step, &step, sizeof(step));
 }
 
 void wire_put_step_reply(struct qr_writer *writer, qr_group group,
@@ -224,10 +220,9 @@ void wire_put_step_reply(struct qr_writer *writer, qr_group group,
 enum qr_error wire_get_step_reply(const struct wire_message *message,
 				  struct wire_step_reply *ret_reply)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_STEP_REPLY);
 	struct wire_step_reply reply = {0};
 
-	QR_ASSERT(message->type == WIRE_STEP_REPLY);
 	reply.request = qr_read_u64(&reader);
 	reply.status = wire_read_status(&reader);
 	reply.leader = wire_read_node(&reader);
@@ -250,10 +245,7 @@ enum qr_error wire_get_step_reply(const struct wire_message *message,
 		reply.has_joined = wire_read_bool(&reader);
 		wire_require(&reader, reply.listed_count > WIRE_PAGE_GROUPS);
 	}
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_reply = reply;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_reply, &reply, sizeof(reply));
 }
 
 /* ---- undecided parts ---- */
@@ -271,17 +263,13 @@ void wire_put_undecided(struct qr_writer *writer, const struct wire_undecided *r
 enum qr_error wire_get_undecided(const struct wire_message *message,
 				 struct wire_undecided *ret_request)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_UNDECIDED);
 	struct wire_undecided request;
 
-	QR_ASSERT(message->type == WIRE_UNDECIDED);
 	request.request = qr_read_u64(&reader);
 	request.is_overdue = wire_read_bool(&reader);
 	request.skip = qr_read_u32(&reader);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_request = request;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_request, &request, sizeof(request));
 }
 
 void wire_put_undecided_reply(struct qr_writer *writer, const struct wire_undecided_reply *reply)
@@ -309,10 +297,9 @@ void wire_put_undecided_reply(struct qr_writer *writer, const struct wire_undeci
 enum qr_error wire_get_undecided_reply(const struct wire_message *message,
 				       struct wire_undecided_reply *ret_reply)
 {
-	struct qr_reader reader = wire_message_reader(message);
+	struct qr_reader reader = wire_message_reader(message, WIRE_UNDECIDED_REPLY);
 	struct wire_undecided_reply reply = {0};
 
-	QR_ASSERT(message->type == WIRE_UNDECIDED_REPLY);
 	reply.request = qr_read_u64(&reader);
 	reply.count = wire_read_at_most(&reader, WIRE_UNDECIDED_PARTS);
 	for (uint32_t p = 0; p < reply.count; p++) {
@@ -327,8 +314,5 @@ enum qr_error wire_get_undecided_reply(const struct wire_message *message,
 		part->age_ns = qr_read_u64(&reader);
 		qr_name_read(&reader, part->name);
 	}
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_reply = reply;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_reply, &reply, sizeof(reply));
 }

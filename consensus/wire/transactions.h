@@ -84,8 +84,6 @@ struct wire_part {
 
 /** True if a list of participants has the group. */
 bool wire_is_participant(struct qr_span participants, qr_group group);
-void wire_put_claim(struct qr_writer *writer, const struct wire_claim *claim);
-void wire_read_claim(struct qr_reader *reader, struct wire_claim *ret_claim);
 /** The header with its length, as the first record of a chunk. */
 void wire_put_part(struct qr_writer *writer, const struct wire_part *part);
 /** Take the header from the front of a chunk's body, which it borrows. Errors: QR_MALFORMED. */

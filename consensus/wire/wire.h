@@ -132,16 +132,6 @@ void wire_begin(struct qr_writer *writer);
 size_t wire_finish(struct qr_writer *writer, const struct wire_header *header);
 
 /**
- * Finish a datagram whose last message's bulk stays where it is, for a port that sends two
- * segments: what is in `writer`, then `bulk`. The bulk is read once, for the checksum.
- * @param bulk  exactly what the last message announced.
- * @return the size in bytes of the front part, 0 if the writer had failed or the whole is too
- * large.
- */
-size_t wire_finish_bulk(struct qr_writer *writer, const struct wire_header *header,
-			struct qr_span bulk);
-
-/**
  * Validate a datagram as a whole.
  * @param ret_messages  a reader over its messages, for wire_next; written only on QR_OK.
  * Errors: QR_MALFORMED, QR_VERSION, QR_CHECKSUM. Cluster and destination are the caller's to check.

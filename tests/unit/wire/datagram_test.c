@@ -126,33 +126,6 @@ static void several_messages_follow_each_other(void **state)
 	assert_int_equal(wire_next(&messages, &message), QR_AGAIN);
 }
 
-static void bulk_elsewhere_gives_the_same_bytes(void **state)
-{
-	const struct wire_header header = {.source = WIRE_FROM_PEER, .from = 1, .counter = 9};
-	uint8_t apart[WIRE_DATAGRAM_MIN];
-	struct wire_fragment fragment;
-	struct qr_writer writer;
-	struct qr_prng prng;
-	size_t front_bytes;
-	size_t size_bytes;
-
-	(void)state;
-	qr_prng_init(&prng, 77);
-	sample_fragment(&prng, &fragment);
-	writer = qr_writer_over(buffer, sizeof(buffer));
-	wire_begin(&writer);
-	wire_put_fragment(&writer, 4, &fragment);
-	qr_write_bytes(&writer, fragment.bulk.data, fragment.bulk.size_bytes);
-	size_bytes = wire_finish(&writer, &header);
-
-	writer = qr_writer_over(apart, sizeof(apart));
-	wire_begin(&writer);
-	wire_put_fragment(&writer, 4, &fragment);
-	front_bytes = wire_finish_bulk(&writer, &header, fragment.bulk);
-	assert_int_equal(front_bytes + fragment.bulk.size_bytes, size_bytes);
-	assert_memory_equal(apart, buffer, front_bytes);
-}
-
 static void every_flipped_bit_is_noticed(void **state)
 {
 	(void)state;
@@ -295,7 +268,6 @@ int main(void)
 		cmocka_unit_test(headers_come_back),
 		cmocka_unit_test(the_header_is_laid_out_as_documented),
 		cmocka_unit_test(several_messages_follow_each_other),
-		cmocka_unit_test(bulk_elsewhere_gives_the_same_bytes),
 		cmocka_unit_test(every_flipped_bit_is_noticed),
 		cmocka_unit_test(every_truncation_and_extension_is_noticed),
 		cmocka_unit_test(each_header_field_is_judged),
