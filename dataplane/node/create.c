@@ -121,8 +121,8 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	QR_ASSERT(config->nodes.peer_count <= DP_PEERS_MAX && config->core < config->cores);
 	if (core != NULL) {
 		core->config = *config;
-		core->history.own = config->history;
-		core->history.news.origin = config->history.origin;
+		core->cluster.history.own = config->history;
+		core->cluster.history.news.origin = config->history.origin;
 		core->config.sparse = core->config.shared = NULL;
 		core->groups = groups;
 		core->tables = tables;
@@ -132,8 +132,8 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 		core->line_deadlines_ns = line_deadlines_ns;
 		core->deadlines_ns = deadlines_ns;
 		core->peer_count = config->nodes.peer_count;
-		core->incarnation = config->incarnation;
-		core->read_at_ns = core->undecided_at_ns = UINT64_MAX;
+		core->edge.incarnation = config->incarnation;
+		core->clients.read_at_ns = core->leaders.undecided_at_ns = UINT64_MAX;
 		core->now_ns = core->started_ns = core->polled_ns = now_ns;
 		for (uint32_t p = 0; p < DP_PEERS_MAX; p++)
 			dp_lanes_init(core, &core->peers[p]);
@@ -146,13 +146,13 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	dp_coordinator_create(core, sparse, config);
 	dp_windows_create(core, arena, config);
 	dp_reader_create(core, arena, config);
-	dp_parts_create(core != NULL ? &core->parts : NULL, arena, HELD_CHUNKS,
+	dp_parts_create(core != NULL ? &core->clients.parts : NULL, arena, HELD_CHUNKS,
 			dp_chunk_max_bytes(config) + WIRE_PART_HEADER_MAX);
-	dp_parts_create(core != NULL ? &core->large_parts : NULL, sparse, LARGE_CHUNKS,
+	dp_parts_create(core != NULL ? &core->clients.large_parts : NULL, sparse, LARGE_CHUNKS,
 			config->spill_max_bytes + DP_SPILL_HEAD_MAX_BYTES);
 	dp_snapshot_create(core, arena, config);
 	dp_repair_create(core, arena, config);
-	store_packer_init(core != NULL ? &core->pack.packer : NULL, arena,
+	store_packer_init(core != NULL ? &core->shared.pack.packer : NULL, arena,
 			  config->geometry.stride_blocks);
 	dp_fetch_create(core, arena);
 	dp_hosted_create(core, sparse, config);

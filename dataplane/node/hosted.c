@@ -107,8 +107,8 @@ static void open_group(struct dp_core *core, const struct dp_partition *partitio
 	dp_assembly_reset(group->assembly, 0, 1);
 	/* A scrub pass in progress began before this group existed, and skips it. */
 	group->scrubbed = (struct dp_scrub_group){
-		.pass = core->scrub.asked.pass,
-		.state = core->scrub.asked.pass != 0 ? DP_SCRUB_DONE : DP_SCRUB_WAITS,
+		.pass = core->repairs.scrub.asked.pass,
+		.state = core->repairs.scrub.asked.pass != 0 ? DP_SCRUB_DONE : DP_SCRUB_WAITS,
 	};
 	group->phase = dp_founding_waits(core, group) ? DP_PHASE_DOUBTED : DP_PHASE_NEW;
 	core->recovering += group->phase == DP_PHASE_NEW;
@@ -126,10 +126,12 @@ static void leave_shared(struct dp_core *core, struct dp_group *group)
 	dp_read_end(core, group);
 	dp_tail_end(core, group);
 	dp_fetch_forget(core, group);
-	if (core->repair.group == group && !core->repair.writing) /* A write needs the buffer. */
-		core->repair.group = NULL;
-	if (core->install.group == group) /* the group keeps the buffer until the disk is done */
-		core->install = (struct dp_install){0};
+	if (core->repairs.repair.group == group &&
+	    !core->repairs.repair.writing) /* A write needs the buffer. */
+		core->repairs.repair.group = NULL;
+	if (core->repairs.install.group ==
+	    group) /* the group keeps the buffer until the disk is done */
+		core->repairs.install = (struct dp_install){0};
 	dp_scrub_forget(core, group);
 	dp_pack_release_reader(core, group);
 	dp_reader_forget(core, group);
@@ -153,7 +155,7 @@ static void close_group(struct dp_core *core, struct dp_group *group)
 	if (group->phase <= DP_PHASE_RECOVERING)
 		core->recovering--;
 	if (group->awaits_repair)
-		core->awaiting_repair--;
+		core->repairs.awaiting_repair--;
 	dp_rest_end(core, group);
 	dp_mail_forget(core, group);
 	dp_append_lost(core, group);
@@ -168,12 +170,12 @@ static void close_group(struct dp_core *core, struct dp_group *group)
 
 static void vacate(struct dp_core *core, struct dp_group *group)
 {
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		if (core->readers[r].group == group)
-			core->readers[r].group = NULL;
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		if (core->shared.readers[r].group == group)
+			core->shared.readers[r].group = NULL;
 	}
-	if (core->repair.group == group)
-		core->repair.group = NULL;
+	if (core->repairs.repair.group == group)
+		core->repairs.repair.group = NULL;
 	dp_snapshot_release(core, group);
 	dp_pack_forget(core, group);
 	index_remove(core, group->config.group);

@@ -64,15 +64,15 @@ uint32_t dp_core_buffers(const struct dp_core *core, struct qr_span *spans, uint
 {
 	uint32_t count = 0;
 
-	for (uint32_t r = 0; r < core->reader_count && count < max; r++)
-		spans[count++] = store_reader_buffer(core->readers[r].reader);
+	for (uint32_t r = 0; r < core->shared.reader_count && count < max; r++)
+		spans[count++] = store_reader_buffer(core->shared.readers[r].reader);
 	if (count < max) {
-		spans[count++] = (struct qr_span){core->snapshot_buffer.data,
-						  core->snapshot_buffer.size_bytes};
+		spans[count++] = (struct qr_span){core->shared.snapshot_buffer.data,
+						  core->shared.snapshot_buffer.size_bytes};
 	}
 	if (count < max) {
-		spans[count++] =
-			(struct qr_span){core->piece.buffer.data, core->piece.buffer.size_bytes};
+		spans[count++] = (struct qr_span){core->repairs.piece.buffer.data,
+						  core->repairs.piece.buffer.size_bytes};
 	}
 	return count;
 }
@@ -84,7 +84,7 @@ struct dp_stats *dp_core_stats(struct dp_core *core)
 
 uint32_t dp_core_heard(const struct dp_core *core)
 {
-	return core->heard;
+	return core->edge.heard;
 }
 
 void dp_core_drop(struct dp_core *core, enum wire_drop drop)
@@ -94,7 +94,9 @@ void dp_core_drop(struct dp_core *core, enum wire_drop drop)
 
 uint64_t dp_core_wall_clock(const struct dp_core *core)
 {
-	return core->wall_ns == 0 ? 0 : core->wall_ns + (core->now_ns - core->wall_at_ns);
+	return core->cluster.wall_ns == 0
+		       ? 0
+		       : core->cluster.wall_ns + (core->now_ns - core->cluster.wall_at_ns);
 }
 
 bool dp_core_link_is_down(const struct dp_core *core, qr_node node)

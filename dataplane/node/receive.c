@@ -333,13 +333,13 @@ void dp_core_complete(struct dp_core *core, const struct store_completion *compl
 	struct dp_cold_reader *reader;
 
 	core->now_ns = now_ns;
-	QR_ASSERT(group != NULL && group->inflight != 0 && core->inflight != 0);
+	QR_ASSERT(group != NULL && group->inflight != 0 && core->shared.inflight != 0);
 	group->inflight--;
 	dp_group_mark(group, DP_MARK_DISK);
-	core->inflight--;
-	core->answered_ns = now_ns;
-	if (core->inflight >= CROWDED_OPS)
-		core->crowded_until_ns = now_ns + 4 * core->config.election_timeout_ns;
+	core->shared.inflight--;
+	core->shared.answered_ns = now_ns;
+	if (core->shared.inflight >= CROWDED_OPS)
+		core->shared.crowded_until_ns = now_ns + 4 * core->config.election_timeout_ns;
 	if (completion->kind == STORE_OP_READ && dp_reader_of_tag(core, completion->tag, &reader)) {
 		store_reader_complete(reader->reader, completion);
 		dp_group_touch(group);
@@ -347,8 +347,8 @@ void dp_core_complete(struct dp_core *core, const struct store_completion *compl
 	}
 	if (!dp_group_is_here(group))
 		return; /* the group is closing, and needs no result */
-	core->dropped_segments -= store_log_counters(group->log).dropped;
+	core->reports.dropped_segments -= store_log_counters(group->log).dropped;
 	store_log_complete(group->log, completion, now_ns);
-	core->dropped_segments += store_log_counters(group->log).dropped;
+	core->reports.dropped_segments += store_log_counters(group->log).dropped;
 	dp_group_touch(group);
 }

@@ -27,8 +27,9 @@
 static qr_ns closing_time(const struct dp_core *core, const struct dp_group *group)
 {
 	return qr_later(group->leader.linger_until_ns,
-			dp_append_awaits_disk(group) ? dp_cadence_due(&core->cadence, core->now_ns)
-						     : 0);
+			dp_append_awaits_disk(group)
+				? dp_cadence_due(&core->leaders.cadence, core->now_ns)
+				: 0);
 }
 
 static void visit_group(struct dp_core *core, struct dp_group *group)
@@ -135,7 +136,7 @@ static void touch_new_groups(struct dp_core *core)
 			continue;
 		}
 		dp_mark(core, g, DP_MARK_TOUCHED);
-		if (++count == core->window_count)
+		if (++count == core->shared.window_count)
 			return;
 	}
 }
@@ -181,13 +182,13 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	core->now_ns = turn->now_ns;
 	core->random = turn->random;
 	core->published = turn->published;
-	core->tx = tx;
-	core->tx_max = max;
-	core->tx_used = 0;
+	core->edge.tx = tx;
+	core->edge.tx_max = max;
+	core->edge.tx_used = 0;
 	core->turn++;
 
-	if (core->published != NULL && core->published->incarnation > core->incarnation)
-		core->incarnation = core->published->incarnation;
+	if (core->published != NULL && core->published->incarnation > core->edge.incarnation)
+		core->edge.incarnation = core->published->incarnation;
 	dp_guard_follow(core);
 	if (dp_peers_are_due(core))
 		dp_peers_follow(core);
@@ -202,7 +203,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_coordinator_turn(core);
 	dp_undecided_turn(core);
 	run_timers(core);
-	dp_recent_turn(&core->recent, &core->stats, core->now_ns);
+	dp_recent_turn(&core->reports.recent, &core->stats, core->now_ns);
 	visit_groups(core);
 	dp_mail_flush(core);
 	dp_greetings_flush(core);
@@ -220,9 +221,9 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_digest_pump(core);
 	dp_clock_pump(core);
 	dp_layout_pump(core);
-	core->is_saturated = core->tx_used == max;
+	core->edge.is_saturated = core->edge.tx_used == max;
 	core->polled_ns = turn->now_ns;
-	return core->tx_used;
+	return core->edge.tx_used;
 }
 
 /** Collect the disk operations that a group wants to start. */
@@ -235,7 +236,7 @@ static unsigned poll_group(const struct dp_core *core, struct dp_group *group, s
 	if (group->phase == DP_PHASE_NEW || group->phase == DP_PHASE_DOUBTED ||
 	    !dp_group_is_here(group))
 		return 0;
-	store_log_set_core_backlog(group->log, core->backlog / DP_BACKLOG_TURNS);
+	store_log_set_core_backlog(group->log, core->shared.backlog / DP_BACKLOG_TURNS);
 	taken = store_log_poll(group->log, ops, max);
 	group->inflight += taken;
 	if (group->inflight != 0)
@@ -271,7 +272,7 @@ static void note_backlog(struct dp_core *core)
 		if (core->groups[g].phase == DP_PHASE_RUNNING)
 			blocks += store_log_backlog(core->groups[g].log);
 	}
-	core->backlog += blocks - core->backlog / DP_BACKLOG_TURNS;
+	core->shared.backlog += blocks - core->shared.backlog / DP_BACKLOG_TURNS;
 	if (blocks != 0)
 		dp_budget_note_appends(core);
 }
@@ -287,37 +288,37 @@ unsigned dp_core_poll_disk(struct dp_core *core, struct store_op *ops, unsigned 
 	if (count != 0)
 		note_backlog(core);
 	count += dp_budget_poll_readers(core, ops + count, max - count);
-	if (core->inflight == 0)
-		core->answered_ns = core->now_ns; /* the disk was idle, not hanging */
-	core->inflight += count;
+	if (core->shared.inflight == 0)
+		core->shared.answered_ns = core->now_ns; /* the disk was idle, not hanging */
+	core->shared.inflight += count;
 	return count;
 }
 
 qr_ns dp_core_next_deadline(const struct dp_core *core)
 {
-	qr_ns deadline_ns = qr_earlier(core->deadline_ns, core->read_at_ns);
+	qr_ns deadline_ns = qr_earlier(core->deadline_ns, core->clients.read_at_ns);
 
-	if (core->recovering > core->awaiting_repair || core->reply_count != 0 ||
-	    core->receipts.due_count != 0 || core->guard.greeting_count != 0 ||
-	    core->history.owed != 0 || core->hosted.applying != core->hosted.version)
+	if (core->recovering > core->repairs.awaiting_repair || core->clients.reply_count != 0 ||
+	    core->clients.receipts.due_count != 0 || core->edge.guard.greeting_count != 0 ||
+	    core->cluster.history.owed != 0 || core->hosted.applying != core->hosted.version)
 		return core->now_ns;
-	if (core->fetching) {
+	if (core->repairs.fetching) {
 		deadline_ns =
 			qr_earlier(deadline_ns, core->now_ns + core->config.retransmit_min_ns);
 	}
 	if (core->peer_count != 0)
-		deadline_ns = qr_earlier(deadline_ns, core->rest_at_ns);
+		deadline_ns = qr_earlier(deadline_ns, core->shared.rest_at_ns);
 	deadline_ns = qr_earlier(deadline_ns, dp_lanes_deadline(core));
 	if (core->now_ns < core->linger_until_ns)
 		deadline_ns = qr_earlier(deadline_ns, core->linger_until_ns);
-	if (core->pace.has_queue)
-		deadline_ns = qr_earlier(deadline_ns, core->pace.next_ns);
-	if (core->parts.retry_at_ns != 0)
-		deadline_ns = qr_earlier(deadline_ns, core->parts.retry_at_ns);
-	if (core->large_parts.retry_at_ns != 0)
-		deadline_ns = qr_earlier(deadline_ns, core->large_parts.retry_at_ns);
-	deadline_ns = qr_earlier(deadline_ns, core->coordinator.due_ns);
-	deadline_ns = qr_earlier(deadline_ns, core->undecided_at_ns);
+	if (core->shared.pace.has_queue)
+		deadline_ns = qr_earlier(deadline_ns, core->shared.pace.next_ns);
+	if (core->clients.parts.retry_at_ns != 0)
+		deadline_ns = qr_earlier(deadline_ns, core->clients.parts.retry_at_ns);
+	if (core->clients.large_parts.retry_at_ns != 0)
+		deadline_ns = qr_earlier(deadline_ns, core->clients.large_parts.retry_at_ns);
+	deadline_ns = qr_earlier(deadline_ns, core->clients.coordinator.due_ns);
+	deadline_ns = qr_earlier(deadline_ns, core->leaders.undecided_at_ns);
 	deadline_ns = qr_earlier(deadline_ns, dp_repair_deadline(core));
 	deadline_ns = qr_earlier(deadline_ns, dp_pack_deadline(core));
 	return qr_earlier(deadline_ns, dp_install_deadline(core));
@@ -330,8 +331,8 @@ void dp_core_wake(struct dp_core *core, qr_ns now_ns)
 
 void dp_core_set_wall_clock(struct dp_core *core, uint64_t time_ns, qr_ns now_ns)
 {
-	core->wall_ns = time_ns;
-	core->wall_at_ns = now_ns;
+	core->cluster.wall_ns = time_ns;
+	core->cluster.wall_at_ns = now_ns;
 }
 
 /* ---- stopping ---- */

@@ -252,7 +252,7 @@ static void check_restored(void)
 {
 	const struct store_log *log = group()->log;
 	const struct store_snapshot *chosen = store_snapshot_newest(log);
-	const uint8_t *state = rig->core->snapshot_buffer.data + STORE_SNAPSHOT_STATE_AT;
+	const uint8_t *state = rig->core->shared.snapshot_buffer.data + STORE_SNAPSHOT_STATE_AT;
 	size_t runs_bytes = sizeof(uint32_t) + (size_t)group()->partition->terms->count * RUN_BYTES;
 	size_t left_bytes;
 	struct store_slot slot;

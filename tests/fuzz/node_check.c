@@ -363,8 +363,8 @@ static bool check_watch(const struct rig *rig, qr_node to, const struct qr_reade
 		if (group->rests && group->status->leader == to)
 			sums.followed += group->rest_share.number;
 	}
-	QR_ASSERT(sums.led == rig->core->rest_sums[to].led);
-	QR_ASSERT(sums.followed == rig->core->rest_sums[to].followed);
+	QR_ASSERT(sums.led == rig->core->shared.rest_sums[to].led);
+	QR_ASSERT(sums.followed == rig->core->shared.rest_sums[to].followed);
 	return true;
 }
 

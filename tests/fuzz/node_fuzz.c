@@ -664,7 +664,7 @@ static void set_clock(const uint8_t *bytes)
 static void watch(const uint8_t *bytes)
 {
 	const struct dp_peer *peer = &play.rig->core->peers[bytes[3] % 2];
-	const struct wire_watch *own = &play.rig->core->rest_sums[peer->config.node];
+	const struct wire_watch *own = &play.rig->core->shared.rest_sums[peer->config.node];
 	struct wire_watch watch = {.led = own->followed, .followed = own->led};
 
 	if (bytes[4] % 4 == 0)

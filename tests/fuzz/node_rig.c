@@ -205,8 +205,8 @@ static bool is_of_names(const struct store_op *op)
 /** The core lends one buffer, and another for what a peer is given; no op reaches beyond them. */
 static void check_buffer(const struct rig *rig, const struct store_op *op)
 {
-	const struct store_snapshot_buffer *buffer = &rig->core->snapshot_buffer;
-	const struct store_snapshot_buffer *piece = &rig->core->piece.buffer;
+	const struct store_snapshot_buffer *buffer = &rig->core->shared.snapshot_buffer;
+	const struct store_snapshot_buffer *piece = &rig->core->repairs.piece.buffer;
 
 	if (op->kind != STORE_OP_READ_SNAPSHOT && op->kind != STORE_OP_WRITE_SNAPSHOT)
 		return;

@@ -47,9 +47,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 	datagram = door_seal(&client, input);
 	dp_core_receive(door.rig->core, (struct qr_span){datagram.bytes, datagram.size_bytes},
 			client.address, door.rig->now_ns);
-	for (uint32_t r = 0; r < door.rig->core->reply_count; r++) {
+	for (uint32_t r = 0; r < door.rig->core->clients.reply_count; r++) {
 		const struct dp_reply *reply =
-			&door.rig->core->replies[(door.rig->core->reply_head + r) % DP_REPLIES_MAX];
+			&door.rig->core->clients.replies[(door.rig->core->clients.reply_head + r) %
+							 DP_REPLIES_MAX];
 		enum qr_error status = reply->kind == DP_REPLY_SESSION ? reply->session.status
 								       : reply->chunk.status;
 

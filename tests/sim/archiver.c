@@ -191,10 +191,10 @@ qr_ns sim_archiver_recall(struct sim_world *world, struct sim_node *node)
 		node->recalls[slot] = (struct sim_recall){
 			.due_ns = world->now_ns + (50000u << sim_between(world, 0, 10))};
 	}
-	for (slot = 0;
-	     slot < DP_RECALLS_MAX && node->core->recalls.slots[slot].state != DP_RECALL_FREE;
+	for (slot = 0; slot < DP_RECALLS_MAX &&
+		       node->core->clients.recalls.slots[slot].state != DP_RECALL_FREE;
 	     slot++) {
-		const struct dp_recall *pending = &node->core->recalls.slots[slot];
+		const struct dp_recall *pending = &node->core->clients.recalls.slots[slot];
 		struct sim_recall *recall = &node->recalls[slot];
 
 		if (pending->state == DP_RECALL_PENDING && recall->due_ns <= world->now_ns) {

@@ -94,7 +94,7 @@ void sim_cleaners_tend(struct sim_world *world, qr_node id)
 	/* The guarded clock relies on a monotonic clock that is right, and that spans the step. */
 	world->has_stepped |= node->wall_offset_ns != 0;
 	world->has_lost_time |= node->clock_ppm > 1000 || node->clock_ppm < -1000 ||
-				(world->has_stepped && !node->core->clock.known);
+				(world->has_stepped && !node->core->cluster.clock.known);
 }
 
 /* ---- rounds ---- */

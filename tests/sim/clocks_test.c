@@ -179,7 +179,7 @@ static void a_restarted_node_remembers_the_step(void **state)
 	story_run(story, 5 * STORY_SECOND);
 	set_clocks(story, 30 * DAY_NS);
 	depose(story, leader);
-	STORY_AWAIT(story, story->world.nodes[leader].core->clock.leap_ns > 29 * DAY_NS);
+	STORY_AWAIT(story, story->world.nodes[leader].core->cluster.clock.leap_ns > 29 * DAY_NS);
 	story_end(story);
 }
 
@@ -261,7 +261,8 @@ static void a_slow_monotonic_clock_does_not_backdate_entries(void **state)
 	sim_node_set_clock(&story->world, 1, -900000);
 	for (unsigned step = 0; step < 8; step++) {
 		story_run(story, STORY_SECOND);
-		assert_in_range(dp_clock_stamp(core), core->wall_ns, core->wall_ns + STORY_MS);
+		assert_in_range(dp_clock_stamp(core), core->cluster.wall_ns,
+				core->cluster.wall_ns + STORY_MS);
 	}
 	story_end(story);
 }
@@ -298,10 +299,11 @@ static void one_early_reading_postdates_no_entry(void **state)
 	story_run(story, 5 * STORY_SECOND);
 	set_clock(story, core->peers[0].config.node, (int64_t)STORY_SECOND);
 	for (qr_ns ahead_ns = 0; ahead_ns <= STORY_SECOND; ahead_ns += STORY_SECOND) {
-		heard_ns = core->clock.readings[0].heard_ns;
-		STORY_AWAIT(story, core->clock.readings[0].heard_ns != heard_ns);
-		assert_in_range(dp_clock_stamp(core) - core->wall_ns - ahead_ns + 50 * STORY_MS, 0,
-				100 * STORY_MS);
+		heard_ns = core->cluster.clock.readings[0].heard_ns;
+		STORY_AWAIT(story, core->cluster.clock.readings[0].heard_ns != heard_ns);
+		assert_in_range(dp_clock_stamp(core) - core->cluster.wall_ns - ahead_ns +
+					50 * STORY_MS,
+				0, 100 * STORY_MS);
 	}
 	story_end(story);
 }

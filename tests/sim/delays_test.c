@@ -231,7 +231,7 @@ static void a_leader_with_a_slow_disk_hands_over(void **state)
 	assert_int_not_equal(story_leader(story), old);
 	expect_no_election(story, 3 * STORY_SECOND);
 	for (qr_node node = 1; node <= 3; node++) {
-		assert_int_equal(story->world.nodes[node].core->delays.slow_until_ns != 0,
+		assert_int_equal(story->world.nodes[node].core->cluster.delays.slow_until_ns != 0,
 				 node == old);
 	}
 	story->world.nodes[old].disk.slow_until_ns = 0;
@@ -302,7 +302,8 @@ static void a_paced_leader_loses_nothing_with_its_open_entry(void **state)
 		}
 		STORY_AWAIT_IN(story, STORY_MS / 10, STORY_SECOND,
 			       store_entry_is_open(story_group(story, leader)->log) &&
-				       core->now_ns < dp_cadence_due(&core->cadence, core->now_ns));
+				       core->now_ns < dp_cadence_due(&core->leaders.cadence,
+								     core->now_ns));
 		starve(story, qr_nodes_of(leader), 4 * STORY_ELECTION_NS, 1);
 		assert_int_not_equal(story_leader(story), leader);
 		story_run(story, STORY_SECOND / 4);

@@ -275,7 +275,7 @@ static void a_log_that_differs_is_not_replaced(void **state)
 	}
 	effects.snapshot_index = group->status->last + 1000;
 	dp_install_wanted(core, group, &effects);
-	assert_null(core->install.group);
+	assert_null(core->repairs.install.group);
 	put_right(&mixture);
 }
 

@@ -224,7 +224,7 @@ static void a_follower_is_filled_from_inside_a_segment(void **state)
 				    50);
 		story_heal(story, cut);
 		STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
-			       story->world.nodes[away].core->install.writing);
+			       story->world.nodes[away].core->repairs.install.writing);
 		story_run(story, turns * STORY_MS / 10);
 		restart(story, away);
 		append(story, 20);

@@ -466,8 +466,8 @@ static void check_clocks(struct sim_world *world, qr_node id)
 	/* Where nothing ages or expires, nobody needs the time: seeds and stories stay quieter. */
 	if (world->plan->retention_ns == 0 && world->plan->security_step_ns == 0 &&
 	    !sim_plan_compacts(world->plan)) {
-		world->nodes[id].core->clock.look_at_ns = UINT64_MAX;
-		world->nodes[id].core->clock.owed = 0;
+		world->nodes[id].core->cluster.clock.look_at_ns = UINT64_MAX;
+		world->nodes[id].core->cluster.clock.owed = 0;
 	}
 	for (qr_node node = 1; node <= world->plan->node_count; node++) {
 		if (world->nodes[node].wall_offset_ns != 0)

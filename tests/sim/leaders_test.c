@@ -128,11 +128,12 @@ static void a_paused_leader_serves_nothing_stale(void **state)
 static enum qr_error latest_refusal(const struct story *story, qr_node node)
 {
 	const struct dp_core *core = story->world.nodes[node].core;
-	uint32_t latest = (core->reply_head + core->reply_count - 1) % DP_REPLIES_MAX;
+	uint32_t latest =
+		(core->clients.reply_head + core->clients.reply_count - 1) % DP_REPLIES_MAX;
 
-	assert_true(core->reply_count > 0);
-	assert_int_equal(core->replies[latest].kind, DP_REPLY_CHUNK);
-	return core->replies[latest].chunk.status;
+	assert_true(core->clients.reply_count > 0);
+	assert_int_equal(core->clients.replies[latest].kind, DP_REPLY_CHUNK);
+	return core->clients.replies[latest].chunk.status;
 }
 
 static struct qr_span chunk_of(const struct sim_session *session, uint8_t *buffer, size_t room)

@@ -332,9 +332,9 @@ static bool is_doing(const struct sim_node *node, qr_group number, enum sim_doin
 	case SIM_DOING_WRITE:
 		return is_writing(&node->disk, number, STORE_OP_WRITE);
 	case SIM_DOING_READ:
-		for (uint32_t r = 0; r < core->reader_count; r++) {
-			found |=
-				core->readers[r].group == group && core->readers[r].load.is_running;
+		for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+			found |= core->shared.readers[r].group == group &&
+				 core->shared.readers[r].load.is_running;
 		}
 		return found;
 	case SIM_DOING_FILL:
@@ -346,10 +346,10 @@ static bool is_doing(const struct sim_node *node, qr_group number, enum sim_doin
 	case SIM_DOING_START:
 		return group->phase == DP_PHASE_RECOVERING && group->segments.count != 0;
 	case SIM_DOING_INSTALL:
-		return core->install.group == group;
+		return core->repairs.install.group == group;
 	case SIM_DOING_REPAIR:
 	default:
-		return core->repair.group == group;
+		return core->repairs.repair.group == group;
 	}
 }
 
@@ -461,23 +461,23 @@ static bool is_gone(const struct dp_group *group)
 static void check_shared(struct sim_world *world, const struct sim_node *node)
 {
 	const struct dp_core *core = node->core;
-	bool is_held = is_gone(core->repair.group) || is_gone(core->install.group) ||
-		       is_gone(core->snapshot_user);
+	bool is_held = is_gone(core->repairs.repair.group) ||
+		       is_gone(core->repairs.install.group) || is_gone(core->shared.snapshot_user);
 	const struct dp_group *waiting;
 
-	TAILQ_FOREACH (waiting, &core->window_queue.leaders, window_link)
+	TAILQ_FOREACH (waiting, &core->shared.window_queue.leaders, window_link)
 		is_held |= is_gone(waiting);
-	TAILQ_FOREACH (waiting, &core->window_queue.others, window_link)
+	TAILQ_FOREACH (waiting, &core->shared.window_queue.others, window_link)
 		is_held |= is_gone(waiting);
-	for (uint32_t w = 0; w < core->window_count; w++)
-		is_held |= is_gone(core->windows[w].group);
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		const struct dp_cold_reader *reader = &core->readers[r];
+	for (uint32_t w = 0; w < core->shared.window_count; w++)
+		is_held |= is_gone(core->shared.windows[w].group);
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		const struct dp_cold_reader *reader = &core->shared.readers[r];
 
 		is_held |= is_gone(reader->group) || (reader->group == NULL && reader->busy);
 	}
 	for (uint32_t r = 0; r < DP_READS_MAX; r++)
-		is_held |= core->reads[r].used && is_gone(core->reads[r].group);
+		is_held |= core->clients.reads[r].used && is_gone(core->clients.reads[r].group);
 	if (is_held)
 		sim_fail(world, 23, "a deleted log holds a part of the core of node %u", node->id);
 }

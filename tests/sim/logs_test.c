@@ -140,14 +140,15 @@ static void a_log_that_goes_keeps_the_repair_buffer_until_its_write_ends(void **
 	node = &story->world.nodes[follower(story)];
 	STORY_AWAIT(story, sim_disk_settled(&node->disk, MADE) > story->plan.window_blocks);
 	sim_media_damage(&node->disk.media, sim_media_place(&node->disk.media, MADE, 1), noise);
-	STORY_AWAIT_IN(story, STORY_MS / 100, 60 * STORY_SECOND, node->core->repair.writing);
+	STORY_AWAIT_IN(story, STORY_MS / 100, 60 * STORY_SECOND,
+		       node->core->repairs.repair.writing);
 	story_heal(story, fault);
 	node->keeper.looks_at_ns = story->world.now_ns;
 	sim_node_wake(&story->world, node->id);
 	STORY_AWAIT_IN(story, STORY_MS / 100, STORY_SECOND, node->keeper.closing != 0);
-	assert_non_null(node->core->repair.group);
-	assert_int_equal(node->core->repair.group->phase, DP_PHASE_CLOSING);
-	STORY_AWAIT(story, node->core->repair.group == NULL);
+	assert_non_null(node->core->repairs.repair.group);
+	assert_int_equal(node->core->repairs.repair.group->phase, DP_PHASE_CLOSING);
+	STORY_AWAIT(story, node->core->repairs.repair.group == NULL);
 	story_end(story);
 }
 

@@ -111,7 +111,7 @@ static void chunks_that_the_leader_has_dropped_cost_one_timeout(void **state)
 	story->plan.client_count = 1;
 	story->plan.window_blocks = 32;
 	story_begin(story);
-	parts = &world->nodes[story_leader(story)].core->parts;
+	parts = &world->nodes[story_leader(story)].core->clients.parts;
 	cut = story_fault(
 		story,
 		(struct sim_fault){.kind = SIM_FAULT_SPLIT, .amount = 1u << story_leader(story)},
@@ -301,7 +301,7 @@ static uint32_t waiting_opens(const struct story *story, qr_node node)
 	uint32_t count = 0;
 
 	for (uint32_t o = 0; o < DP_OPENS_MAX; o++)
-		count += core->opens[o].used;
+		count += core->clients.opens[o].used;
 	return count;
 }
 

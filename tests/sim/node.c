@@ -170,7 +170,7 @@ void sim_node_start(struct sim_world *world, qr_node id)
 	node->core = dp_core_create(&arena, &node->config, sim_node_clock(world, node));
 	qr_arena_seal(&arena);
 	if (node->config.security != NULL)
-		node->core->counter = SIM_COUNTER_SEALED;
+		node->core->edge.counter = SIM_COUNTER_SEALED;
 	memset(node->seen, 0, sizeof(node->seen));
 	memset(&node->counted, 0, sizeof(node->counted));
 	for (qr_node peer = 1; peer <= SIM_NODES_MAX; peer++)
@@ -380,8 +380,8 @@ static uint32_t cold_blocks(const struct dp_core *core)
 {
 	uint32_t blocks = 0;
 
-	for (uint32_t r = 0; r < core->reader_count; r++)
-		blocks += store_reader_inflight(core->readers[r].reader);
+	for (uint32_t r = 0; r < core->shared.reader_count; r++)
+		blocks += store_reader_inflight(core->shared.readers[r].reader);
 	return blocks;
 }
 
@@ -397,7 +397,7 @@ static void check_cold_reads(const struct dp_core *core, uint32_t before_blocks,
 static bool poll_disk(struct sim_world *world, struct sim_node *node, uint32_t *ret_started)
 {
 	struct store_op ops[OPS_BURST];
-	bool was_appending = node->core->now_ns < node->core->disk_use.appending_until_ns;
+	bool was_appending = node->core->now_ns < node->core->shared.disk_use.appending_until_ns;
 	uint32_t before_blocks = cold_blocks(node->core);
 	unsigned count = OPS_BURST;
 

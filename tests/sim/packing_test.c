@@ -145,7 +145,7 @@ static bool is_at(const struct story *story, enum store_pack_phase phase)
 {
 	const struct sim_node *node = &story->world.nodes[1];
 
-	return node->up && node->core->pack.packer.phase == phase;
+	return node->up && node->core->shared.pack.packer.phase == phase;
 }
 
 static void a_sole_copy_survives_crashes_and_lost_frames(void **state)
@@ -424,10 +424,10 @@ static void a_file_system_without_holes_gets_one_frame(void **state)
 	(void)state;
 	story->plan.cannot_punch = qr_nodes_of(1);
 	story_begin(story);
-	STORY_AWAIT(story, story->world.nodes[1].core->pack.packer.cannot_punch);
+	STORY_AWAIT(story, story->world.nodes[1].core->shared.pack.packer.cannot_punch);
 	story_run(story, 3 * STORY_SECOND);
 	assert_int_equal(story_group(story, 1)->log->frames.end, 1);
-	assert_null(story->world.nodes[1].core->pack.first);
+	assert_null(story->world.nodes[1].core->shared.pack.first);
 	story_end(story);
 }
 

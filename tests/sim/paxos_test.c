@@ -254,7 +254,7 @@ static void a_snapshot_can_cut_off_the_entry_that_chose_paxos(void **state)
 	dp_group_step(world->nodes[star.hub].core, story_group(story, star.hub), &event);
 	assert_int_equal(hub->configuration.rules.engine, QR_ENGINE_RAFT);
 	assert_int_equal(hub->role, QR_ROLE_FOLLOWER);
-	assert_null(world->nodes[star.hub].core->install.group);
+	assert_null(world->nodes[star.hub].core->repairs.install.group);
 	story_end(story);
 }
 

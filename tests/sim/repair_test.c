@@ -56,7 +56,7 @@ static void a_leader_asks_the_peers_that_it_hears_first(void **state)
 {
 	struct story *story = begin(5, 3);
 	qr_node leader = story_leader(story);
-	const struct dp_repair *repair = &story->world.nodes[leader].core->repair;
+	const struct dp_repair *repair = &story->world.nodes[leader].core->repairs.repair;
 	qr_node silent = leader == 1 ? 2 : 1; /* the lower of the followers */
 	qr_block block = rot_settled(story) / 2;
 	uint32_t cut = story_fault(

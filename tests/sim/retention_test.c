@@ -73,7 +73,7 @@ static void begin_to_fill(struct story *story, qr_node away, uint32_t cut)
 {
 	story_heal(story, cut);
 	STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
-		       story->world.nodes[away].core->install.group != NULL);
+		       story->world.nodes[away].core->repairs.install.group != NULL);
 }
 
 /** It loses power, with its device's cache every second time, and takes part again. */
@@ -102,7 +102,8 @@ static void a_log_grows_no_further_than_it_is_kept(void **state)
 static void await_settings(struct story *story, bool awaits)
 {
 	for (qr_node node = 1; node <= 3; node++)
-		story->world.nodes[node].core->history.own.flags = awaits ? QR_HISTORY_GOVERNED : 0;
+		story->world.nodes[node].core->cluster.history.own.flags =
+			awaits ? QR_HISTORY_GOVERNED : 0;
 }
 
 static void a_restored_node_deletes_nothing_before_it_has_its_settings(void **state)
@@ -258,7 +259,7 @@ static void a_crash_while_it_takes_the_place_leaves_one_of_the_two(void **state)
 
 		begin_to_fill(story, away, fall_behind(story, away));
 		STORY_AWAIT_IN(story, STORY_MS / 20, 60 * STORY_SECOND,
-			       story->world.nodes[away].core->install.writing);
+			       story->world.nodes[away].core->repairs.install.writing);
 		crash_and_go_on(story, away, turns);
 	}
 }
@@ -479,7 +480,7 @@ static void a_snapshot_that_is_refused_is_not_waited_for(void **state)
 	for (uint32_t n = 0; n < STORE_SNAPSHOTS; n++)
 		story->world.nodes[leader].disk.media.groups[1].snapshot_blocks[n] = 0;
 	begin_to_fill(story, away, cut);
-	install = &story->world.nodes[away].core->install;
+	install = &story->world.nodes[away].core->repairs.install;
 	STORY_AWAIT_IN(story, STORY_MS / 20, DP_PATIENCE_TIMES * story->plan.retransmit_min_ns,
 		       install->group == NULL);
 	story->world.quiet = false;
@@ -697,7 +698,7 @@ static void a_node_that_is_needed_has_no_pace(void **state)
 	bytes = sent_bytes(story) - bytes - story->plan.inflight_bytes -
 		(uint64_t)story->plan.window_blocks * QR_BLOCK_BYTES;
 	assert_true(story->world.now_ns - began_ns < bytes * STORY_SECOND / FILL_BYTES / 2);
-	assert_true(core->fill_at_ns < core->now_ns + STORY_SECOND / 10);
+	assert_true(core->streams.fill_at_ns < core->now_ns + STORY_SECOND / 10);
 	story_end(story);
 }
 

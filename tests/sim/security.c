@@ -207,7 +207,7 @@ void sim_security_serve(struct sim_world *world, struct sim_client *client)
 static const struct seal_flow *flow_of(const struct sim_node *node, bool sends,
 				       const struct seal_header *header)
 {
-	const struct dp_guard *guard = node->up ? &node->core->guard : NULL;
+	const struct dp_guard *guard = node->up ? &node->core->edge.guard : NULL;
 
 	for (uint32_t p = 0; guard != NULL && header->kind == SEAL_LINK && p < DP_PEERS_MAX; p++) {
 		if (node->core->peers[p].config.node == header->wire.to)

@@ -62,7 +62,7 @@ static void an_abandoned_spill_does_not_stay_last(void **state)
 	story_begin(story);
 	STORY_AWAIT_IN(story, STORY_MS / 10, 60 * STORY_SECOND, has_half_a_spill(story));
 	story_group(story, story_leader(story))->leader.next_spill_ns = UINT64_MAX;
-	dp_parts_forget(&story->world.nodes[story_leader(story)].core->large_parts, 1);
+	dp_parts_forget(&story->world.nodes[story_leader(story)].core->clients.large_parts, 1);
 	story->world.quiet = true;
 	story_run(story, 2 * STORY_SECOND);
 	assert_int_equal(story->world.oracle.logs[1].spilled_bytes, 0);
@@ -87,7 +87,7 @@ static void spills_continue_after_full_disks(void **state)
 static struct dp_read *read_inside_a_spill(const struct story *story, struct dp_core **ret_core)
 {
 	for (qr_node node = 1; node <= 3; node++) {
-		struct dp_read *reads = story->world.nodes[node].core->reads;
+		struct dp_read *reads = story->world.nodes[node].core->clients.reads;
 
 		*ret_core = story->world.nodes[node].core;
 		for (struct dp_read *read = reads; read < reads + DP_READS_MAX; read++) {
@@ -116,7 +116,7 @@ static void a_trim_ends_a_read_inside_a_spill(void **state)
 	STORY_AWAIT_IN(story, STORY_MS / 50, 60 * STORY_SECOND,
 		       store_log_start(read->group->log).offset > read->next);
 	assert_true(read->used);
-	read->burst_ns = core->slots_due_ns = 0;
+	read->burst_ns = core->clients.slots_due_ns = 0;
 	sim_node_turn(&story->world, core->config.node);
 	assert_false(read->used);
 	story_end(story);

@@ -136,10 +136,10 @@ static void many_groups_survive_cuts_snapshots_and_power_failures(void **state)
 static struct wire_assignment beat(uint32_t number, struct wire_heartbeat heartbeat)
 {
 	(void)snprintf(heartbeat.name, sizeof(heartbeat.name), "pod-%u", number);
-	core()->reply_head = core()->reply_count = 0;
+	core()->clients.reply_head = core()->clients.reply_count = 0;
 	dp_coordinator_heartbeat(core(), leader(), &heartbeat, NOWHERE);
-	core()->reply_head = core()->reply_count = 0;
-	return core()->replies[0].assignment;
+	core()->clients.reply_head = core()->clients.reply_count = 0;
+	return core()->clients.replies[0].assignment;
 }
 
 static void relayed_leases_leave_room_and_all_leases_expire(void **state)
@@ -159,7 +159,7 @@ static void relayed_leases_leave_room_and_all_leases_expire(void **state)
 	assert_int_equal(beat(10000, relayed).status, QR_OK);
 	assert_int_equal(beat(10000, (struct wire_heartbeat){0}).members, 6);
 	assert_int_equal(beat(10000, (struct wire_heartbeat){0}).granted.words[0], 5);
-	STORY_AWAIT(story, core()->coordinator.leases.used == 0);
+	STORY_AWAIT(story, core()->clients.coordinator.leases.used == 0);
 	story_end(story);
 }
 

@@ -604,7 +604,8 @@ static uint64_t longest_scan(struct story *story)
 
 	STORY_AWAIT(story, story->world.clients[1].consumers[HOME].next >= end);
 	for (qr_node node = 1; node <= story->plan.node_count; node++) {
-		const struct dp_lookaheads *all = &story->world.nodes[node].core->lookaheads;
+		const struct dp_lookaheads *all =
+			&story->world.nodes[node].core->clients.lookaheads;
 
 		for (uint32_t s = 0; s < all->used; s++) {
 			blocks = blocks > all->slots[s].read_blocks ? blocks

@@ -36,7 +36,7 @@ static void one_window_serves_all_logs(void **state)
 
 		story_begin(story);
 		for (qr_node node = 1; node <= 3; node++)
-			assert_int_equal(story->world.nodes[node].core->window_count, 1);
+			assert_int_equal(story->world.nodes[node].core->shared.window_count, 1);
 		story_run_acked(story, 2000);
 		for (qr_group group = 1; group <= GROUPS; group++)
 			assert_true(story->world.oracle.logs[group].count > 50);
@@ -156,9 +156,10 @@ static qr_group group_without_readers(const struct story *story)
 	const struct dp_core *core = story->world.nodes[1].core;
 	qr_nodes groups = ((qr_nodes)2 << GROUPS) - 2;
 
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		if (core->readers[r].busy)
-			groups &= ~qr_nodes_of((qr_node)core->readers[r].group->config.group);
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		if (core->shared.readers[r].busy)
+			groups &=
+				~qr_nodes_of((qr_node)core->shared.readers[r].group->config.group);
 	}
 	return groups != 0 ? qr_nodes_take(&groups) : 1;
 }

@@ -30,7 +30,8 @@ static qr_offset end_of(const struct store_location *at)
 
 static bool is_in_memory(const struct dp_core *core, const struct dp_group *group, qr_offset offset)
 {
-	const struct dp_cached_entry *entry = dp_cache_find(core->cache, &group->cached, offset);
+	const struct dp_cached_entry *entry =
+		dp_cache_find(core->clients.cache, &group->cached, offset);
 	struct store_location at;
 	struct qr_span bytes;
 
@@ -44,12 +45,12 @@ static bool is_in_memory(const struct dp_core *core, const struct dp_group *grou
 static void end_load(struct dp_core *core, struct dp_cold_reader *reader, enum qr_error error)
 {
 	for (uint32_t r = 0; r < DP_READS_MAX && error != QR_OK && error != QR_BUSY; r++) {
-		struct dp_read *read = &core->reads[r];
+		struct dp_read *read = &core->clients.reads[r];
 
 		if (read->group == reader->group && read->backlog.end == reader->load.next)
 			read->backlog.error = error;
 	}
-	core->slots_due_ns = 0;
+	core->clients.slots_due_ns = 0;
 	dp_reader_end_load(core, reader);
 }
 
@@ -75,13 +76,13 @@ static void pump_load(struct dp_core *core, struct dp_cold_reader *reader)
 		bool is_first = !load->has_begun;
 
 		if (end_of(at) > load->next) {
-			dp_cache_add(core->cache, &group->cached, at, reader->bytes.data);
+			dp_cache_add(core->clients.cache, &group->cached, at, reader->bytes.data);
 			load->next = end_of(at);
 			load->has_begun = true;
-			core->slots_due_ns = 0;
+			core->clients.slots_due_ns = 0;
 			surplus_bytes += load->left_blocks == 0 ? at->bytes : 0;
 			if (is_in_memory(core, group, load->next) ||
-			    surplus_bytes > surplus_limit(core->cache))
+			    surplus_bytes > surplus_limit(core->clients.cache))
 				break;
 		}
 		if (load->has_begun)
@@ -91,7 +92,7 @@ static void pump_load(struct dp_core *core, struct dp_cold_reader *reader)
 					    QR_BLOCK_BYTES);
 		/* Reads get the first entry before later ones can evict it, so they progress. */
 		if (is_first && load->has_begun) {
-			core->read_at_ns = core->now_ns;
+			core->clients.read_at_ns = core->now_ns;
 			return;
 		}
 	}
@@ -101,9 +102,9 @@ static void pump_load(struct dp_core *core, struct dp_cold_reader *reader)
 
 void dp_backlog_pump(struct dp_core *core)
 {
-	for (uint32_t r = 0; r < core->reader_count && core->load_count != 0; r++) {
-		if (core->readers[r].load.is_running)
-			pump_load(core, &core->readers[r]);
+	for (uint32_t r = 0; r < core->shared.reader_count && core->clients.load_count != 0; r++) {
+		if (core->shared.readers[r].load.is_running)
+			pump_load(core, &core->shared.readers[r]);
 	}
 }
 
@@ -111,7 +112,8 @@ void dp_backlog_pump(struct dp_core *core)
 static void seek(const struct dp_core *core, struct dp_cold_reader *reader, qr_offset offset)
 {
 	const struct dp_group *group = reader->group;
-	const struct dp_cached_entry *near = dp_cache_find(core->cache, &group->cached, offset - 1);
+	const struct dp_cached_entry *near =
+		dp_cache_find(core->clients.cache, &group->cached, offset - 1);
 	uint64_t tag = dp_reader_tag(core, reader);
 	struct store_missing from = {0};
 
@@ -137,11 +139,12 @@ static void request_load(struct dp_core *core, struct dp_group *group, qr_offset
 			 uint32_t blocks)
 {
 	/* One reader remains for each peer that may have to catch up. */
-	bool has_room =
-		core->load_count == 0 || core->load_count + core->peer_count < core->reader_count;
+	bool has_room = core->clients.load_count == 0 ||
+			core->clients.load_count + core->peer_count < core->shared.reader_count;
 	struct dp_cold_reader *reader;
 
-	for (reader = core->readers; reader < core->readers + core->reader_count; reader++) {
+	for (reader = core->shared.readers;
+	     reader < core->shared.readers + core->shared.reader_count; reader++) {
 		if (!reader->load.is_running || reader->group != group ||
 		    reader->load.next != offset)
 			continue;
@@ -156,8 +159,8 @@ static void request_load(struct dp_core *core, struct dp_group *group, qr_offset
 	if (reader == NULL)
 		return;
 	reader->load = (struct dp_load){.is_running = true, .next = offset, .left_blocks = blocks};
-	core->load_count++;
-	core->read_at_ns = core->now_ns;
+	core->clients.load_count++;
+	core->clients.read_at_ns = core->now_ns;
 	seek(core, reader, offset);
 	store_reader_expect(reader->reader, blocks * QR_BLOCK_BYTES);
 }
@@ -166,7 +169,7 @@ static void request_load(struct dp_core *core, struct dp_group *group, qr_offset
 
 void dp_backlog_begin(const struct dp_core *core, struct dp_read *read)
 {
-	if (dp_cache_find(core->cache, &read->group->cached, read->next - 1) != NULL)
+	if (dp_cache_find(core->clients.cache, &read->group->cached, read->next - 1) != NULL)
 		read->backlog.ahead_bytes = (uint64_t)AHEAD_REQUESTS * read->left_bytes;
 }
 
@@ -189,7 +192,7 @@ static void read_ahead(struct dp_core *core, struct dp_read *read, const struct 
 {
 	struct dp_backlog *backlog = &read->backlog;
 	struct dp_group *group = read->group;
-	uint32_t blocks = wanted_blocks(core->cache, read);
+	uint32_t blocks = wanted_blocks(core->clients.cache, read);
 	qr_block here = at->block + (read->next - at->first_offset) * at->blocks / at->record_count;
 
 	if (backlog->end <= read->next) {
@@ -200,7 +203,7 @@ static void read_ahead(struct dp_core *core, struct dp_read *read, const struct 
 	while (backlog->end_block < here + blocks / 2 && backlog->error == QR_OK &&
 	       backlog->end < dp_readable_end(group, read->uncommitted)) {
 		const struct dp_cached_entry *next =
-			dp_cache_find(core->cache, &group->cached, backlog->end);
+			dp_cache_find(core->clients.cache, &group->cached, backlog->end);
 
 		if (next == NULL || next->data == NULL) {
 			if (!is_in_memory(core, group, backlog->end)) {
@@ -218,7 +221,7 @@ enum qr_error dp_backlog_find(struct dp_core *core, struct dp_read *read,
 			      struct dp_cached_entry **ret_entry)
 {
 	struct dp_cached_entry *entry =
-		dp_cache_find(core->cache, &read->group->cached, read->next);
+		dp_cache_find(core->clients.cache, &read->group->cached, read->next);
 	struct dp_backlog *backlog = &read->backlog;
 
 	if (entry != NULL && entry->data != NULL) {
@@ -231,6 +234,6 @@ enum qr_error dp_backlog_find(struct dp_core *core, struct dp_read *read,
 		return backlog->error;
 	backlog->end = read->next;
 	backlog->error = QR_OK;
-	request_load(core, read->group, read->next, wanted_blocks(core->cache, read));
+	request_load(core, read->group, read->next, wanted_blocks(core->clients.cache, read));
 	return QR_AGAIN;
 }

@@ -61,8 +61,9 @@ void dp_base_begin(const struct dp_core *core, struct dp_read *read, const struc
 	if (read->next == base->start)
 		return;
 	bisect(search);
-	for (uint32_t r = 0; r < core->reader_count; r++) { /* where the last request has ended */
-		const struct dp_cold_reader *reader = &core->readers[r];
+	for (uint32_t r = 0; r < core->shared.reader_count;
+	     r++) { /* where the last request has ended */
+		const struct dp_cold_reader *reader = &core->shared.readers[r];
 		qr_index index = reader->location.index;
 
 		if (reader->group == read->group && reader->has_entry && index >= search->low &&
@@ -99,7 +100,7 @@ enum qr_error dp_base_find_piece(struct dp_core *core, struct dp_read *read,
 			search->index = search->high;
 		} else if (read->next < ret_piece->end) {
 			search->high = search->limit;
-			return ret_piece->is_packed ? dp_unpack(core->unpacker, core->turn,
+			return ret_piece->is_packed ? dp_unpack(core->clients.unpacker, core->turn,
 								read->next, ret_piece)
 						    : QR_OK;
 		} else {

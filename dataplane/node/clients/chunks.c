@@ -112,7 +112,7 @@ static enum qr_error ensure_entry_room(struct dp_core *core, struct dp_group *gr
 			    dp_window_has_room(core, group, store_log_tail(group->log) + blocks);
 
 		if (fits && dp_append_awaits_disk(group))
-			dp_cadence_arrived(&core->cadence, core->now_ns);
+			dp_cadence_arrived(&core->leaders.cadence, core->now_ns);
 		if (fits)
 			return QR_OK;
 		dp_append_flush(core, group);
@@ -337,7 +337,7 @@ enum qr_error dp_chunks_append(struct dp_core *core, struct dp_group *group,
 	} else {
 		error = add_chunk(core, group, chunk, body, false);
 	}
-	if (error == QR_OK && core->guard.has_quotas)
+	if (error == QR_OK && core->edge.guard.has_quotas)
 		dp_quota_charge(core, from, QR_APPENDS, chunk->total_bytes);
 	if (error == QR_OK && chunk->kind == WIRE_CHUNK_BASE && dp_room_is_full(core, group))
 		dp_append_flush(core, group); /* no record may share an entry that uses a reserve */

@@ -35,7 +35,7 @@ void dp_coordinator_create(struct dp_core *core, struct qr_arena *arena,
 
 	dp_rows_init(&leases, arena, arena);
 	if (core != NULL)
-		core->coordinator = (struct dp_coordinator){leases, .due_ns = UINT64_MAX};
+		core->clients.coordinator = (struct dp_coordinator){leases, .due_ns = UINT64_MAX};
 }
 
 static bool is_relayed(const struct wire_heartbeat *heartbeat)
@@ -45,7 +45,7 @@ static bool is_relayed(const struct wire_heartbeat *heartbeat)
 
 static struct dp_consumer_lease *lease_at(const struct dp_core *core, uint32_t row)
 {
-	return dp_rows_at(&core->coordinator.leases, row);
+	return dp_rows_at(&core->clients.coordinator.leases, row);
 }
 
 static uint32_t hash_of(const struct dp_group *group, const char *name)
@@ -61,7 +61,7 @@ static void call_roll(struct dp_core *core, const struct dp_group *group, const 
 
 	ret_roll->count = 0;
 	ret_roll->relayed = NULL;
-	while ((row = dp_rows_next(&core->coordinator.leases, hash, row)) != DP_ROW_NONE) {
+	while ((row = dp_rows_next(&core->clients.coordinator.leases, hash, row)) != DP_ROW_NONE) {
 		struct dp_consumer_lease *lease = lease_at(core, row);
 
 		if (lease->group != group ||
@@ -146,7 +146,7 @@ static struct dp_consumer_lease *take_lease(struct dp_core *core, struct dp_grou
 					    const struct wire_heartbeat *heartbeat,
 					    uint64_t subject)
 {
-	struct dp_rows *leases = &core->coordinator.leases;
+	struct dp_rows *leases = &core->clients.coordinator.leases;
 	uint32_t quota = DP_SUBJECT_QUOTA(leases->capacity);
 	uint32_t row = dp_rows_vacant(leases);
 	struct dp_consumer_lease *lease;
@@ -167,7 +167,7 @@ static struct dp_consumer_lease *take_lease(struct dp_core *core, struct dp_grou
 
 static void end_lease(struct dp_core *core, struct dp_consumer_lease *lease)
 {
-	dp_rows_vacate(&core->coordinator.leases, lease->row);
+	dp_rows_vacate(&core->clients.coordinator.leases, lease->row);
 	lease->group->lease_count--;
 	lease->group = NULL;
 }
@@ -199,7 +199,7 @@ static void join(struct dp_group *group, struct roll *roll, struct dp_consumer_l
 static void renew(struct dp_core *core, struct dp_consumer_lease *lease,
 		  const struct wire_heartbeat *heartbeat, struct dp_address from)
 {
-	struct dp_coordinator *coordinator = &core->coordinator;
+	struct dp_coordinator *coordinator = &core->clients.coordinator;
 
 	if (heartbeat->request > lease->latest.request) /* a repeated one predates its grants */
 		lease->latest = *heartbeat;
@@ -215,7 +215,7 @@ static void renew(struct dp_core *core, struct dp_consumer_lease *lease,
 static enum qr_error relay(struct dp_core *core, struct dp_group *group, struct roll *roll,
 			   const struct wire_heartbeat *heartbeat, struct dp_address from)
 {
-	const struct dp_rows *leases = &core->coordinator.leases;
+	const struct dp_rows *leases = &core->clients.coordinator.leases;
 
 	if (!dp_callers_hold_key(core, &from))
 		return QR_DENIED;
@@ -274,7 +274,7 @@ void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
 
 void dp_coordinator_turn(struct dp_core *core)
 {
-	struct dp_coordinator *coordinator = &core->coordinator;
+	struct dp_coordinator *coordinator = &core->clients.coordinator;
 	qr_ns rest_until_ns = core->now_ns + (qr_ns)coordinator->leases.used * SWEEP_REST_NS;
 	struct roll roll;
 

@@ -108,7 +108,7 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 /** Large chunks have a pool of their own, so that they take no room from other logs. */
 static struct dp_parts *pool_of(struct dp_core *core, const struct wire_chunk *chunk)
 {
-	return dp_chunk_must_spill(core, chunk) ? &core->large_parts : &core->parts;
+	return dp_chunk_must_spill(core, chunk) ? &core->clients.large_parts : &core->clients.parts;
 }
 
 /** Append a complete part that is next in its session. Returns false if it waits or was dropped. */
@@ -151,7 +151,7 @@ static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_
 static struct dp_part *part_after(const struct dp_core *core, const struct dp_group *group,
 				  const struct wire_chunk *chunk)
 {
-	return dp_parts_find(&core->parts, group->config.group, chunk->session,
+	return dp_parts_find(&core->clients.parts, group->config.group, chunk->session,
 			     chunk->sequence + chunk->count);
 }
 
@@ -214,8 +214,8 @@ static void retry(struct dp_core *core, struct dp_parts *parts)
 
 void dp_intake_turn(struct dp_core *core)
 {
-	retry(core, &core->parts);
-	retry(core, &core->large_parts);
+	retry(core, &core->clients.parts);
+	retry(core, &core->clients.large_parts);
 }
 
 /* ---- arrivals ---- */
@@ -264,7 +264,8 @@ static void ask_for_successors(struct dp_core *core, const struct dp_group *grou
 	if (row == DP_SESSION_NONE)
 		return; /* the chunk has ended its session */
 	next.sequence = dp_sessions_expected(group->sessions, row);
-	if (dp_parts_find(&core->parts, group->config.group, next.session, next.sequence) == NULL)
+	if (dp_parts_find(&core->clients.parts, group->config.group, next.session, next.sequence) ==
+	    NULL)
 		(void)refuse(core, group, &next, QR_GAP, from);
 }
 
@@ -299,7 +300,7 @@ static bool throttle(struct dp_core *core, const struct dp_group *group,
 	struct dp_reply *reply;
 	uint32_t retry_us;
 
-	if (!core->guard.has_quotas || (chunk->kind == WIRE_CHUNK_PART && chunk->count == 1) ||
+	if (!core->edge.guard.has_quotas || (chunk->kind == WIRE_CHUNK_PART && chunk->count == 1) ||
 	    dp_parts_find(pool_of(core, chunk), group->config.group, chunk->session,
 			  chunk->sequence) != NULL)
 		return false;

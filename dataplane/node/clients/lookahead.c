@@ -234,7 +234,7 @@ enum qr_error dp_lookahead_continue(struct dp_core *core, struct dp_read *read)
 	const struct dp_aborts *aborts = &partition->transactions.aborts;
 	/* The next scan repeats the last `evicted_blocks` of this one. */
 	uint64_t wanted_blocks = AHEAD_BLOCKS + 2 * aborts->evicted_blocks;
-	struct dp_lookaheads *all = &core->lookaheads;
+	struct dp_lookaheads *all = &core->clients.lookaheads;
 	struct dp_lookahead *ahead = read->ahead;
 
 	if (ahead->read_blocks > LONG_BLOCKS && all->longest != ahead) {

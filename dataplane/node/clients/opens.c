@@ -43,8 +43,8 @@ struct dp_open *dp_opens_remember(struct dp_core *core, const struct dp_open *re
 {
 	struct dp_open *place = NULL;
 
-	for (uint32_t o = 0; o < core->open_end; o++) {
-		struct dp_open *open = &core->opens[o];
+	for (uint32_t o = 0; o < core->clients.open_end; o++) {
+		struct dp_open *open = &core->clients.opens[o];
 
 		if (!open->used) {
 			place = place == NULL ? open : place;
@@ -54,8 +54,8 @@ struct dp_open *dp_opens_remember(struct dp_core *core, const struct dp_open *re
 			break;
 		}
 	}
-	if (place == NULL && core->open_end < DP_OPENS_MAX)
-		place = &core->opens[core->open_end++];
+	if (place == NULL && core->clients.open_end < DP_OPENS_MAX)
+		place = &core->clients.opens[core->clients.open_end++];
 	if (place != NULL)
 		*place = *request;
 	return place;
@@ -63,8 +63,8 @@ struct dp_open *dp_opens_remember(struct dp_core *core, const struct dp_open *re
 
 void dp_opens_committed(struct dp_core *core, struct dp_group *group)
 {
-	for (uint32_t o = 0; o < core->open_end; o++) {
-		struct dp_open *open = &core->opens[o];
+	for (uint32_t o = 0; o < core->clients.open_end; o++) {
+		struct dp_open *open = &core->clients.opens[o];
 		uint32_t row;
 
 		if (!open->used || open->group != group)
@@ -75,14 +75,14 @@ void dp_opens_committed(struct dp_core *core, struct dp_group *group)
 		open->used = false;
 		dp_opens_reply(core, open, QR_OK);
 	}
-	while (core->open_end != 0 && !core->opens[core->open_end - 1].used)
-		core->open_end--;
+	while (core->clients.open_end != 0 && !core->clients.opens[core->clients.open_end - 1].used)
+		core->clients.open_end--;
 }
 
 void dp_opens_end(struct dp_core *core, const struct dp_group *group)
 {
-	for (uint32_t o = 0; o < core->open_end; o++) {
-		struct dp_open *open = &core->opens[o];
+	for (uint32_t o = 0; o < core->clients.open_end; o++) {
+		struct dp_open *open = &core->clients.opens[o];
 
 		if (!open->used || open->group != group)
 			continue;

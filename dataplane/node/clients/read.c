@@ -11,7 +11,7 @@
  * The node's gateway gets loans of cached records instead of their bytes (consensus/wire/loan.h).
  * Limits and quotas count lent bytes like sent ones.
  *
- * A client that follows a log has one held read for each partition, often more than core->reads has
+ * A client that follows a log has one held read for each partition, often more than core->clients.reads has
  * slots. A held read therefore yields its slot to a new read and is parked. Turns ignore a parked
  * read until its group commits or its wait ends.
  */
@@ -62,7 +62,7 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read, stru
 {
 	enum qr_error error;
 
-	if (dp_lookahead_is_pending(&core->lookaheads, read))
+	if (dp_lookahead_is_pending(&core->clients.lookaheads, read))
 		return QR_BUSY; /* A client's retries must not fill the slots meanwhile. */
 	if (read->ahead != NULL) {
 		error = dp_lookahead_continue(core, read);
@@ -70,7 +70,7 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read, stru
 			dp_reader_release(&read->reader); /* it is beyond the read's position */
 		if (error != QR_OK)
 			return error == QR_BUSY ? QR_AGAIN : error;
-		dp_lookahead_end(&core->lookaheads, read);
+		dp_lookahead_end(&core->clients.lookaheads, read);
 	}
 	source->cached = NULL;
 	if (read->next < store_log_start(read->group->log).offset)
@@ -93,7 +93,7 @@ static enum qr_error find_entry(struct dp_core *core, struct dp_read *read, stru
 /** A short loan may cost the copy of a long entry, so copies count too. */
 static uint64_t served_bytes(const struct dp_core *core)
 {
-	return core->stats.tx_bytes + core->stats.lent_bytes + core->cache->added_bytes;
+	return core->stats.tx_bytes + core->stats.lent_bytes + core->clients.cache->added_bytes;
 }
 
 /** An entry of the window must first be copied to the cache, which a small one is not worth. */
@@ -113,11 +113,12 @@ static void lend(struct dp_core *core, struct dp_group *group, struct source *so
 
 	QR_ASSERT(source->at.index <= group->partition->applied);
 	if (source->cached == NULL) {
-		source->cached =
-			dp_cache_add(core->cache, &group->cached, &source->at, source->bytes.data);
-		dp_cache_mark_served(core->cache, source->cached); /* The window still has it. */
+		source->cached = dp_cache_add(core->clients.cache, &group->cached, &source->at,
+					      source->bytes.data);
+		dp_cache_mark_served(core->clients.cache,
+				     source->cached); /* The window still has it. */
 	}
-	loan = dp_cache_lend(core->cache, source->cached,
+	loan = dp_cache_lend(core->clients.cache, source->cached,
 			     (size_t)(slice->lent - source->bytes.data), slice->bytes);
 	wire_put_loan(&bulk, &loan);
 	core->stats.lent_bytes += slice->bytes;
@@ -136,7 +137,7 @@ static struct dp_slice fill_slice(struct dp_core *core, struct dp_read *read, st
 		.room = room,
 		.limit = read->left_bytes < room ? read->left_bytes : room,
 		.is_further = qr_writer_size(writer) > WIRE_HEADER_BYTES,
-		.lookaheads = &core->lookaheads,
+		.lookaheads = &core->clients.lookaheads,
 	};
 
 	if (read->spilled.count != 0) {
@@ -151,7 +152,7 @@ static struct dp_slice fill_slice(struct dp_core *core, struct dp_read *read, st
 	}
 	if (source->cached != NULL &&
 	    (read->time_only || read->next == source->at.first_offset + source->at.record_count))
-		dp_cache_mark_served(core->cache, source->cached);
+		dp_cache_mark_served(core->clients.cache, source->cached);
 	return slice;
 }
 
@@ -196,9 +197,9 @@ static void pace(const struct dp_core *core, struct dp_read *read, uint32_t size
 static void finish(struct dp_core *core, struct dp_read *read)
 {
 	dp_reader_release(&read->reader);
-	dp_lookahead_end(&core->lookaheads, read);
+	dp_lookahead_end(&core->clients.lookaheads, read);
 	read->used = false;
-	core->read_count--;
+	core->clients.read_count--;
 }
 
 /** A replica that still lacks the base knows only the cutoff. Readers skip to the named start. */
@@ -341,7 +342,7 @@ static enum qr_error serve(struct dp_core *core, struct dp_read *read)
 		writer.end = writer.start + WIRE_DATAGRAM_SMALL;
 	slice = fill_slice(core, read, &source, &writer);
 	if (slice.records.count == 0 && slice.lacks_verdict) {
-		dp_lookahead_begin(&core->lookaheads, read, source.at.index);
+		dp_lookahead_begin(&core->clients.lookaheads, read, source.at.index);
 		return QR_OK;
 	}
 	if (slice.spilled.count != 0) {
@@ -392,7 +393,7 @@ static qr_ns pump_one(struct dp_core *core, struct dp_read *read, uint64_t until
 	if (error == QR_AGAIN && read->awaits_recall)
 		return core->now_ns + DP_RECALL_HOLD_NS;
 	if (error == QR_AGAIN && read->base.end == 0 && read->ahead == NULL &&
-	    read->spilled.count == 0 && core->load_count != 0)
+	    read->spilled.count == 0 && core->clients.load_count != 0)
 		return core->now_ns + LOAD_LOOK_NS; /* any progress of a load ends this wait */
 	return core->now_ns;
 }
@@ -413,10 +414,10 @@ void dp_read_create(struct dp_core *core, struct qr_arena *arena,
 		config->shared != NULL ? config->shared : arena, config->shared_id);
 
 	if (core != NULL) {
-		core->cache = cache;
-		core->unpacker = unpacker;
-		core->parked.reads = reads;
-		core->lookaheads.slots = slots;
+		core->clients.cache = cache;
+		core->clients.unpacker = unpacker;
+		core->clients.parked.reads = reads;
+		core->clients.lookaheads.slots = slots;
 	}
 	dp_wait_create(core, arena, config);
 }
@@ -426,7 +427,7 @@ static uint32_t count_reads(const struct dp_core *core, uint64_t subject)
 	uint32_t count = 0;
 
 	for (uint32_t r = 0; r < DP_READS_MAX; r++)
-		count += core->reads[r].subject == subject;
+		count += core->clients.reads[r].subject == subject;
 	return count;
 }
 
@@ -436,7 +437,7 @@ static struct dp_read *evict_for_fairness(struct dp_core *core, uint64_t subject
 	uint32_t own = count_reads(core, subject);
 
 	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
-		struct dp_read *read = &core->reads[r];
+		struct dp_read *read = &core->clients.reads[r];
 
 		if (read->subject != subject && count_reads(core, read->subject) > own + 1) {
 			refuse(core, read, QR_BUSY);
@@ -455,13 +456,13 @@ static bool is_held(const struct dp_core *core, const struct dp_read *read)
 /** Free a slot by parking the subject's held read that times out first. NULL: there is none. */
 static struct dp_read *park(struct dp_core *core, uint64_t subject)
 {
-	struct dp_parked *parked = &core->parked;
+	struct dp_parked *parked = &core->clients.parked;
 	struct dp_read *oldest = NULL;
 
 	if (parked->count == core->config.places * DP_PARKED_PER_GROUP)
 		return NULL;
 	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
-		struct dp_read *read = &core->reads[r];
+		struct dp_read *read = &core->clients.reads[r];
 
 		if (read->subject == subject && is_held(core, read) &&
 		    (oldest == NULL || read->until_ns < oldest->until_ns))
@@ -479,7 +480,7 @@ static struct dp_read *park(struct dp_core *core, uint64_t subject)
 
 static struct dp_read unpark(struct dp_core *core, uint32_t position)
 {
-	struct dp_parked *parked = &core->parked;
+	struct dp_parked *parked = &core->clients.parked;
 	struct dp_read read = parked->reads[position];
 
 	parked->reads[position] = parked->reads[--parked->count];
@@ -493,7 +494,7 @@ static void admit(struct dp_core *core, const struct dp_read *read)
 	struct dp_read *slot = NULL;
 
 	for (uint32_t r = 0; r < DP_READS_MAX && slot == NULL; r++)
-		slot = core->reads[r].used ? NULL : &core->reads[r];
+		slot = core->clients.reads[r].used ? NULL : &core->clients.reads[r];
 	if (slot == NULL)
 		slot = evict_for_fairness(core, read->subject);
 	if (slot == NULL)
@@ -504,14 +505,14 @@ static void admit(struct dp_core *core, const struct dp_read *read)
 	}
 	*slot = *read;
 	slot->used = true;
-	core->read_count++;
-	core->slots_due_ns = 0;
+	core->clients.read_count++;
+	core->clients.slots_due_ns = 0;
 }
 
 /** Readmit parked reads that have new records or timed out: at most half of the slots a turn. */
 static void wake_parked(struct dp_core *core)
 {
-	struct dp_parked *parked = &core->parked;
+	struct dp_parked *parked = &core->clients.parked;
 	uint32_t woken = 0;
 
 	parked->look_at_ns = UINT64_MAX;
@@ -537,21 +538,21 @@ static void wake_parked(struct dp_core *core)
 void dp_read_end(struct dp_core *core, const struct dp_group *group)
 {
 	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
-		struct dp_read *read = &core->reads[r];
+		struct dp_read *read = &core->clients.reads[r];
 
 		if (!read->used || read->group != group)
 			continue;
 		refuse(core, read, QR_BUSY);
 		finish(core, read);
 	}
-	for (uint32_t p = core->parked.count; p-- > 0;) {
-		if (core->parked.reads[p].group == group) {
+	for (uint32_t p = core->clients.parked.count; p-- > 0;) {
+		if (core->clients.parked.reads[p].group == group) {
 			struct dp_read read = unpark(core, p);
 
 			refuse(core, &read, QR_BUSY);
 		}
 	}
-	dp_lookahead_forget(&core->lookaheads, group);
+	dp_lookahead_forget(&core->clients.lookaheads, group);
 	dp_wait_forget(core, group);
 }
 
@@ -559,36 +560,39 @@ void dp_read_end(struct dp_core *core, const struct dp_group *group)
 static qr_ns pump_slots(struct dp_core *core)
 {
 	uint64_t until_bytes = served_bytes(core) + DP_READ_TURN_BYTES;
-	uint32_t first = core->read_cursor++;
+	uint32_t first = core->clients.read_cursor++;
 	qr_ns due_ns = UINT64_MAX;
 
-	core->slots_seen_ns = core->now_ns;
+	core->clients.slots_seen_ns = core->now_ns;
 	for (uint32_t n = 0; n < DP_READS_MAX; n++) {
 		uint32_t r = (first + n) % DP_READS_MAX;
 
 		if (served_bytes(core) >= until_bytes) {
-			core->read_cursor = r; /* the remaining reads go first in the next turn */
+			core->clients.read_cursor =
+				r; /* the remaining reads go first in the next turn */
 			return core->now_ns;
 		}
-		due_ns = qr_earlier(due_ns, pump_one(core, &core->reads[r], until_bytes));
+		due_ns = qr_earlier(due_ns, pump_one(core, &core->clients.reads[r], until_bytes));
 	}
 	return due_ns;
 }
 
 void dp_read_pump(struct dp_core *core)
 {
-	if (core->parked.count != 0 && core->now_ns >= core->parked.look_at_ns)
+	if (core->clients.parked.count != 0 && core->now_ns >= core->clients.parked.look_at_ns)
 		wake_parked(core);
-	core->read_at_ns = core->parked.count != 0 ? core->parked.look_at_ns : UINT64_MAX;
+	core->clients.read_at_ns =
+		core->clients.parked.count != 0 ? core->clients.parked.look_at_ns : UINT64_MAX;
 	dp_backlog_pump(core);
 	dp_wait_pump(core);
-	if (core->waits.has_news)
-		core->read_at_ns = core->now_ns;
-	if (core->read_count == 0)
+	if (core->clients.waits.has_news)
+		core->clients.read_at_ns = core->now_ns;
+	if (core->clients.read_count == 0)
 		return;
-	if (core->now_ns >= qr_earlier(core->slots_due_ns, core->slots_seen_ns + HELD_LOOK_NS))
-		core->slots_due_ns = pump_slots(core);
-	core->read_at_ns = qr_earlier(core->read_at_ns, core->slots_due_ns);
+	if (core->now_ns >=
+	    qr_earlier(core->clients.slots_due_ns, core->clients.slots_seen_ns + HELD_LOOK_NS))
+		core->clients.slots_due_ns = pump_slots(core);
+	core->clients.read_at_ns = qr_earlier(core->clients.read_at_ns, core->clients.slots_due_ns);
 }
 
 /** Check where a read begins, and let it use the base if that holds its offset. */
@@ -672,7 +676,7 @@ void dp_read_request(struct dp_core *core, struct dp_group *group, const struct 
 		return;
 	}
 	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
-		struct dp_read *read = &core->reads[r];
+		struct dp_read *read = &core->clients.reads[r];
 
 		if (read->used && read->request == wanted.request && read->group == group &&
 		    dp_address_is_same(&read->to, &from)) {

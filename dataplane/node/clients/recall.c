@@ -41,7 +41,7 @@ static bool serves(const struct dp_core *core, const struct dp_recall *slot,
 static struct dp_recall *request(struct dp_core *core, const struct dp_group *group,
 				 struct store_recall wanted)
 {
-	struct dp_recall *slots = core->recalls.slots;
+	struct dp_recall *slots = core->clients.recalls.slots;
 	struct dp_recall *oldest = NULL;
 	uint32_t reserved = 0;
 
@@ -62,7 +62,7 @@ static struct dp_recall *request(struct dp_core *core, const struct dp_group *gr
 	wanted.last = store_log_start(group->log).before;
 	wanted.end = store_log_start(group->log).offset;
 	*oldest = (struct dp_recall){DP_RECALL_PENDING, wanted, .changed_ns = core->now_ns};
-	core->recalls.unsent |= (uint64_t)1 << (oldest - slots);
+	core->clients.recalls.unsent |= (uint64_t)1 << (oldest - slots);
 	return oldest;
 }
 
@@ -130,11 +130,13 @@ static enum qr_error wait_or_refuse(const struct dp_core *core, struct dp_read *
 	uint32_t scans = 0;
 
 	for (uint32_t s = 0; s < DP_RECALLS_MAX && slot == NULL; s++)
-		waited_ns = qr_later(waited_ns, core->now_ns - core->recalls.slots[s].changed_ns);
+		waited_ns = qr_later(waited_ns,
+				     core->now_ns - core->clients.recalls.slots[s].changed_ns);
 	if (waited_ns >= STAY_NS)
 		return QR_NOT_FOUND;
 	for (uint32_t r = 0; r < DP_READS_MAX && read->ahead != NULL; r++)
-		scans += core->reads[r].ahead != NULL && core->reads[r].awaits_recall;
+		scans += core->clients.reads[r].ahead != NULL &&
+			 core->clients.reads[r].awaits_recall;
 	read->awaits_recall =
 		read->ahead != NULL ? scans < WAITING_SCANS_MAX : waited_ns < DP_RECALL_HOLD_NS;
 	if (read->awaits_recall)
@@ -179,11 +181,11 @@ enum qr_error dp_recall_for(struct dp_core *core, struct dp_read *read, qr_index
 
 const struct store_recall *dp_core_poll_recall(struct dp_core *core, uint32_t *ret_slot)
 {
-	if (core->recalls.unsent == 0)
+	if (core->clients.recalls.unsent == 0)
 		return NULL;
-	*ret_slot = (uint32_t)__builtin_ctzll(core->recalls.unsent);
-	core->recalls.unsent &= core->recalls.unsent - 1;
-	return &core->recalls.slots[*ret_slot].request;
+	*ret_slot = (uint32_t)__builtin_ctzll(core->clients.recalls.unsent);
+	core->clients.recalls.unsent &= core->clients.recalls.unsent - 1;
+	return &core->clients.recalls.slots[*ret_slot].request;
 }
 
 /** Keep the entries up to the first that is damaged, foreign or out of place. */
@@ -214,7 +216,7 @@ static void verify(const struct dp_core *core, struct dp_recall *slot, struct qr
 void dp_core_complete_recall(struct dp_core *core, uint32_t slot, struct qr_span entries,
 			     qr_ns now_ns)
 {
-	struct dp_recall *recall = &core->recalls.slots[slot];
+	struct dp_recall *recall = &core->clients.recalls.slots[slot];
 
 	QR_ASSERT(slot < DP_RECALLS_MAX && recall->state == DP_RECALL_PENDING);
 	verify(core, recall, entries);
@@ -225,6 +227,6 @@ void dp_core_complete_recall(struct dp_core *core, uint32_t slot, struct qr_span
 		core->stats.failed_recalls++;
 	}
 	core->stats.recalled_bytes += recall->entries.size_bytes;
-	core->slots_due_ns = 0;
-	core->read_at_ns = now_ns;
+	core->clients.slots_due_ns = 0;
+	core->clients.read_at_ns = now_ns;
 }

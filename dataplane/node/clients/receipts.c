@@ -52,7 +52,7 @@ static void count_active(struct dp_receipts *receipts, struct dp_sender *sender,
 void dp_receipts_note(struct dp_core *core, uint16_t serial, bool wants_receipt,
 		      struct dp_address from)
 {
-	struct dp_receipts *receipts = &core->receipts;
+	struct dp_receipts *receipts = &core->clients.receipts;
 	struct dp_sender *sender = find_or_add_sender(receipts, &from);
 	bool is_in_order = wire_serial_distance(serial, sender->receipt.highest) == 1;
 
@@ -68,21 +68,21 @@ void dp_receipts_note(struct dp_core *core, uint16_t serial, bool wants_receipt,
 /** Among many active clients most send little, so credits stay large while the pool has room. */
 static uint32_t credit_of(const struct dp_core *core)
 {
-	const struct dp_receipts *receipts = &core->receipts;
+	const struct dp_receipts *receipts = &core->clients.receipts;
 	uint32_t shares = receipts->active > receipts->active_before ? receipts->active
 								     : receipts->active_before;
 	uint64_t bytes;
 
 	QR_ASSERT(shares != 0);
-	if (shares > SHARES_MAX_IF_HALF_EMPTY && dp_parts_is_half_empty(&core->parts))
+	if (shares > SHARES_MAX_IF_HALF_EMPTY && dp_parts_is_half_empty(&core->clients.parts))
 		shares = SHARES_MAX_IF_HALF_EMPTY;
-	bytes = core->parts.pool_bytes / 2 / shares;
+	bytes = core->clients.parts.pool_bytes / 2 / shares;
 	return bytes < UINT32_MAX ? (uint32_t)bytes + 1 : UINT32_MAX;
 }
 
 void dp_receipts_flush(struct dp_core *core)
 {
-	struct dp_receipts *receipts = &core->receipts;
+	struct dp_receipts *receipts = &core->clients.receipts;
 
 	for (; receipts->due_count != 0; receipts->due_count--) {
 		struct dp_sender *sender =

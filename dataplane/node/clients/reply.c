@@ -88,15 +88,15 @@ static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_
 
 static bool flush_one(struct dp_core *core)
 {
-	const struct dp_reply *reply = &core->replies[core->reply_head];
+	const struct dp_reply *reply = &core->clients.replies[core->clients.reply_head];
 	struct qr_writer writer;
 	struct dp_tx *tx = dp_send_begin_client(core, &reply->to, &writer);
 
 	if (tx == NULL)
 		return false;
 	put(core, &writer, reply);
-	core->reply_head = (core->reply_head + 1) % DP_REPLIES_MAX;
-	core->reply_count--;
+	core->clients.reply_head = (core->clients.reply_head + 1) % DP_REPLIES_MAX;
+	core->clients.reply_count--;
 	dp_send_finish(core, tx, &writer);
 	return true;
 }
@@ -132,7 +132,7 @@ static bool flush_acks(struct dp_core *core, struct dp_group *group)
  */
 void dp_reply_foreign(struct dp_core *core, struct qr_span datagram, struct dp_address from)
 {
-	struct dp_refusal *refusal = &core->refusal;
+	struct dp_refusal *refusal = &core->clients.refusal;
 	struct wire_header request;
 
 	if ((core->config.client_ports >> from.port & 1) == 0 || refusal->due ||
@@ -153,28 +153,28 @@ static void flush_refusal(struct dp_core *core)
 		.source = WIRE_FROM_CLIENT,
 		.from = core->config.node,
 		.cluster = core->config.cluster,
-		.incarnation = core->refusal.incarnation,
-		.counter = core->refusal.counter,
+		.incarnation = core->clients.refusal.incarnation,
+		.counter = core->clients.refusal.counter,
 	};
 	struct qr_writer writer;
 	struct dp_tx *tx = dp_send_begin(core, &writer);
 
 	if (tx == NULL)
 		return;
-	tx->to = core->refusal.to;
+	tx->to = core->clients.refusal.to;
 	dp_send_raw(core, tx, wire_finish(&writer, &header));
-	core->refusal.due = false;
+	core->clients.refusal.due = false;
 }
 
 void dp_reply_flush(struct dp_core *core)
 {
-	if (core->refusal.due)
+	if (core->clients.refusal.due)
 		flush_refusal(core);
 	DP_FOR_MARKED(core, g, DP_MARK_TOUCHED)
 	{
 		if (dp_group_is_leader(&core->groups[g]) && !flush_acks(core, &core->groups[g]))
 			return;
 	}
-	while (core->reply_count != 0 && flush_one(core))
+	while (core->clients.reply_count != 0 && flush_one(core))
 		continue;
 }

@@ -9,9 +9,10 @@ struct dp_reply *dp_reply_post(struct dp_core *core, enum dp_reply_kind kind, qr
 {
 	struct dp_reply *reply;
 
-	if (core->reply_count == DP_REPLIES_MAX)
+	if (core->clients.reply_count == DP_REPLIES_MAX)
 		return NULL;
-	reply = &core->replies[(core->reply_head + core->reply_count++) % DP_REPLIES_MAX];
+	reply = &core->clients.replies[(core->clients.reply_head + core->clients.reply_count++) %
+				       DP_REPLIES_MAX];
 	reply->kind = kind;
 	reply->group = group;
 	reply->to = to;

@@ -199,7 +199,7 @@ struct dp_read {
 	uint32_t resume_offset;	   /* as in the request */
 };
 
-/** Held reads that gave their slot in dp_core.reads to newer ones: read.c. */
+/** Held reads that gave their slot in dp_core.clients.reads to newer ones: read.c. */
 struct dp_parked {
 	struct dp_read *reads; /* DP_PARKED_PER_GROUP for each group that the core has room for */
 	uint32_t count;

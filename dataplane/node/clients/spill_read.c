@@ -49,7 +49,7 @@ void dp_spilled_begin(struct dp_core *core, struct dp_read *read, struct dp_spil
 	spilled.base_id = read->base.id;
 	spilled.uncommitted = read->uncommitted;
 	spilled.first_index = index - qr_earlier(index, store_spill_entries(&spilled.reference));
-	core->spilled[core->spilled_cursor++ % DP_READS_MAX] = spilled;
+	core->clients.spilled[core->clients.spilled_cursor++ % DP_READS_MAX] = spilled;
 	enter(read, &spilled);
 }
 
@@ -57,7 +57,7 @@ void dp_spilled_resume(const struct dp_core *core, struct dp_read *read)
 {
 	for (uint32_t s = 0; s < DP_READS_MAX && read->resume_offset != 0 && !read->time_only;
 	     s++) {
-		const struct dp_spilled *spilled = &core->spilled[s];
+		const struct dp_spilled *spilled = &core->clients.spilled[s];
 
 		if (spilled->group == read->group && spilled->base_id == read->base.id &&
 		    spilled->uncommitted == read->uncommitted &&

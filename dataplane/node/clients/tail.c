@@ -45,7 +45,7 @@ void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request)
 	enum qr_error error = dp_group_leader_refusal(group);
 
 	for (uint32_t t = 0; t < DP_TAILS_MAX && tail == NULL; t++)
-		tail = core->tails[t].used ? NULL : &core->tails[t];
+		tail = core->clients.tails[t].used ? NULL : &core->clients.tails[t];
 	if (error == QR_OK && dp_room_is_stranded(core, group, group->status->term_start))
 		error = QR_NO_SPACE;
 	if (error == QR_OK && tail == NULL)
@@ -56,9 +56,10 @@ void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request)
 	}
 	*tail = *request;
 	tail->used = true;
-	core->tail_end = (uint32_t)qr_later(core->tail_end, (uint64_t)(tail - core->tails) + 1);
+	core->clients.tail_end = (uint32_t)qr_later(core->clients.tail_end,
+						    (uint64_t)(tail - core->clients.tails) + 1);
 	tail->term = group->status->term;
-	tail->context = ++core->tail_context;
+	tail->context = ++core->clients.tail_context;
 	event.context = tail->context;
 	dp_group_step(core, group, &event);
 }
@@ -66,7 +67,7 @@ void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request)
 void dp_tail_end(struct dp_core *core, const struct dp_group *group)
 {
 	for (uint32_t t = 0; t < DP_TAILS_MAX; t++) {
-		struct dp_tail *tail = &core->tails[t];
+		struct dp_tail *tail = &core->clients.tails[t];
 
 		if (!tail->used || tail->group != group)
 			continue;
@@ -78,7 +79,7 @@ void dp_tail_end(struct dp_core *core, const struct dp_group *group)
 void dp_tail_done(struct dp_core *core, const struct qr_read_done *done)
 {
 	for (uint32_t t = 0; t < DP_TAILS_MAX; t++) {
-		struct dp_tail *tail = &core->tails[t];
+		struct dp_tail *tail = &core->clients.tails[t];
 
 		if (!tail->used || tail->context != done->context)
 			continue;
@@ -96,10 +97,10 @@ void dp_tail_done(struct dp_core *core, const struct qr_read_done *done)
 
 void dp_tail_applied(struct dp_core *core, struct dp_group *group)
 {
-	while (core->tail_end != 0 && !core->tails[core->tail_end - 1].used)
-		core->tail_end--;
-	for (uint32_t t = 0; t < core->tail_end; t++) {
-		struct dp_tail *tail = &core->tails[t];
+	while (core->clients.tail_end != 0 && !core->clients.tails[core->clients.tail_end - 1].used)
+		core->clients.tail_end--;
+	for (uint32_t t = 0; t < core->clients.tail_end; t++) {
+		struct dp_tail *tail = &core->clients.tails[t];
 		bool is_deposed;
 
 		if (!tail->used || !tail->ready || tail->group != group ||

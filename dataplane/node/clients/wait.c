@@ -24,7 +24,7 @@ static uint64_t bit_of(uint32_t waiter)
 
 static struct dp_waiter_set *set_of(struct dp_core *core, const struct dp_group *group)
 {
-	return &core->waits.sets[group - core->groups];
+	return &core->clients.waits.sets[group - core->groups];
 }
 
 /** The lowest waiter in the set, or NO_WAITER. */
@@ -57,7 +57,7 @@ void dp_wait_create(struct dp_core *core, struct qr_arena *arena,
 	struct dp_waiter_set *sets = qr_arena_take(arena, config->places * sizeof(*sets), 64);
 
 	if (core != NULL)
-		core->waits = (struct dp_waits){.waiters = waiters, .sets = sets};
+		core->clients.waits = (struct dp_waits){.waiters = waiters, .sets = sets};
 }
 
 /**
@@ -66,7 +66,7 @@ void dp_wait_create(struct dp_core *core, struct qr_arena *arena,
  */
 static uint32_t renew_waiter(struct dp_core *core, const struct dp_address *from)
 {
-	struct dp_waits *waits = &core->waits;
+	struct dp_waits *waits = &core->clients.waits;
 	const struct dp_waiter renewed = {*from, core->now_ns + (qr_ns)WIRE_WAIT_MS * 1000000u};
 	uint32_t vacant = waits->waiter_end;
 
@@ -145,22 +145,22 @@ enum qr_error dp_wait_request(struct dp_core *core, const struct wire_message *m
 
 void dp_wait_committed(struct dp_core *core, struct dp_group *group)
 {
-	if (first_of(&core->waits, set_of(core, group)) == NO_WAITER)
+	if (first_of(&core->clients.waits, set_of(core, group)) == NO_WAITER)
 		return;
 	dp_group_mark(group, DP_MARK_NEWS);
-	core->waits.has_news = true;
+	core->clients.waits.has_news = true;
 }
 
 void dp_wait_forget(struct dp_core *core, const struct dp_group *group)
 {
-	if (first_of(&core->waits, set_of(core, group)) != NO_WAITER)
+	if (first_of(&core->clients.waits, set_of(core, group)) != NO_WAITER)
 		*set_of(core, group) = (struct dp_waiter_set){0};
 }
 
 /** Tell a waiter which groups from position `first` on have new records. False: no free buffer. */
 static bool notify(struct dp_core *core, uint32_t waiter, uint32_t first)
 {
-	struct dp_waits *waits = &core->waits;
+	struct dp_waits *waits = &core->clients.waits;
 	struct wire_news news = {0};
 	struct qr_writer writer;
 	struct dp_tx *tx = dp_send_begin_client(core, &waits->waiters[waiter].to, &writer);
@@ -182,7 +182,7 @@ static bool notify(struct dp_core *core, uint32_t waiter, uint32_t first)
 
 void dp_wait_pump(struct dp_core *core)
 {
-	struct dp_waits *waits = &core->waits;
+	struct dp_waits *waits = &core->clients.waits;
 
 	if (!waits->has_news)
 		return;

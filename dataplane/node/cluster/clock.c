@@ -56,10 +56,11 @@ static uint32_t sorted_readings(const struct dp_core *core,
 {
 	uint32_t count = 0;
 
-	if (core->wall_ns != 0)
-		insert(readings, count++, core->wall_ns - core->wall_at_ns, core->config.node);
+	if (core->cluster.wall_ns != 0)
+		insert(readings, count++, core->cluster.wall_ns - core->cluster.wall_at_ns,
+		       core->config.node);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		const struct dp_clock_reading *reading = &core->clock.readings[p];
+		const struct dp_clock_reading *reading = &core->cluster.clock.readings[p];
 
 		if (reading->heard_ns != 0 && core->now_ns - reading->heard_ns < READING_VALID_NS)
 			insert(readings, count++, reading->ahead_ns, core->peers[p].config.node);
@@ -79,7 +80,7 @@ static uint32_t count_near(const struct reading *readings, uint32_t first, uint3
 
 static void note_leap(struct dp_core *core, uint64_t middle_ns)
 {
-	struct dp_clock *clock = &core->clock;
+	struct dp_clock *clock = &core->cluster.clock;
 	int64_t leap_ns = difference_ns(middle_ns, clock->middle_ns);
 
 	if (is_near(middle_ns, clock->middle_ns))
@@ -97,7 +98,7 @@ static void note_leap(struct dp_core *core, uint64_t middle_ns)
 
 static void adopt(struct dp_core *core, const struct reading *readings, uint32_t count)
 {
-	struct dp_clock *clock = &core->clock;
+	struct dp_clock *clock = &core->cluster.clock;
 	uint64_t middle_ns = readings[(count - 1) / 2].ahead_ns;
 
 	if (clock->known) {
@@ -119,7 +120,7 @@ static bool is_alone(struct dp_core *core)
 	const struct dp_group *control = dp_core_find_group(core, 0);
 
 	return core->config.nodes.peer_count == 0 ||
-	       ((core->history.own.flags & QR_HISTORY_REPLACES) != 0 && control != NULL &&
+	       ((core->cluster.history.own.flags & QR_HISTORY_REPLACES) != 0 && control != NULL &&
 		control->phase == DP_PHASE_RUNNING &&
 		control->status->configuration.voters == qr_nodes_of(core->config.node));
 }
@@ -131,12 +132,12 @@ static void compare_clocks(struct dp_core *core)
 	uint32_t first = 0;
 	uint32_t most = 0;
 
-	core->clock.heard = 0;
-	core->clock.agreeing = 0;
+	core->cluster.clock.heard = 0;
+	core->cluster.clock.agreeing = 0;
 	for (uint32_t r = 0; r < count; r++) {
 		uint32_t near = count_near(readings, r, count);
 
-		core->clock.heard |= qr_nodes_of(readings[r].node);
+		core->cluster.clock.heard |= qr_nodes_of(readings[r].node);
 		if (near > most) {
 			most = near;
 			first = r;
@@ -158,10 +159,14 @@ static bool send_clock(struct dp_core *core, const struct dp_peer *peer)
 {
 	const struct wire_clock clock = {
 		.time_ns = dp_core_wall_clock(core),
-		.agreed_ns = core->clock.known ? core->clock.middle_ns + core->now_ns : 0,
+		.agreed_ns = core->cluster.clock.known
+				     ? core->cluster.clock.middle_ns + core->now_ns
+				     : 0,
 		.heard = peer->incarnation,
-		.leap_ns = core->clock.leap_ns,
-		.steady_ns = core->clock.known ? core->now_ns - core->clock.stepped_ns : 0,
+		.leap_ns = core->cluster.clock.leap_ns,
+		.steady_ns = core->cluster.clock.known
+				     ? core->now_ns - core->cluster.clock.stepped_ns
+				     : 0,
 	};
 	struct qr_writer writer;
 	struct dp_tx *tx;
@@ -179,7 +184,7 @@ static bool send_clock(struct dp_core *core, const struct dp_peer *peer)
 
 static void send_owed_clocks(struct dp_core *core)
 {
-	struct dp_clock *clock = &core->clock;
+	struct dp_clock *clock = &core->cluster.clock;
 
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		const struct dp_peer *peer = &core->peers[p];
@@ -197,7 +202,7 @@ static void send_owed_clocks(struct dp_core *core)
  */
 static void choose_peers(struct dp_core *core)
 {
-	struct dp_clock *clock = &core->clock;
+	struct dp_clock *clock = &core->cluster.clock;
 	bool next = core->now_ns >= clock->next_at_ns;
 
 	if (next) {
@@ -216,9 +221,9 @@ static void choose_peers(struct dp_core *core)
 
 void dp_clock_pump(struct dp_core *core)
 {
-	struct dp_clock *clock = &core->clock;
+	struct dp_clock *clock = &core->cluster.clock;
 
-	if ((core->now_ns < clock->look_at_ns && clock->owed == 0) || core->wall_ns == 0)
+	if ((core->now_ns < clock->look_at_ns && clock->owed == 0) || core->cluster.wall_ns == 0)
 		return;
 	if (core->now_ns >= clock->look_at_ns) {
 		compare_clocks(core);
@@ -226,14 +231,14 @@ void dp_clock_pump(struct dp_core *core)
 		clock->look_at_ns = core->now_ns +
 				    (clock->known ? QR_SECOND : core->config.heartbeat_interval_ns);
 	}
-	if (is_plausible(core->wall_ns))
+	if (is_plausible(core->cluster.wall_ns))
 		send_owed_clocks(core);
 }
 
 /** Take over what the peer saw before this node started: a steady time, and a leap before it. */
 static void learn_leap(struct dp_core *core, const struct wire_clock *told)
 {
-	struct dp_clock *clock = &core->clock;
+	struct dp_clock *clock = &core->cluster.clock;
 
 	if (!is_near(told->agreed_ns, dp_clock_time(core)))
 		return;
@@ -273,7 +278,7 @@ static void take_sample(struct dp_clock_reading *reading, uint64_t sample_ns, qr
 bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 		      const struct qr_reader *messages)
 {
-	struct dp_clock *clock = &core->clock;
+	struct dp_clock *clock = &core->cluster.clock;
 	struct dp_clock_reading *reading = &clock->readings[dp_core_peer_position(core, peer)];
 	struct wire_clock told;
 	enum qr_error error = wire_get_clock(messages, &told);
@@ -285,8 +290,8 @@ bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 		return true;
 	}
 	/* Later readings may name a second node with this number, if that one started later. */
-	if (reading->heard_ns == 0 && told.heard > core->heard)
-		core->heard = told.heard;
+	if (reading->heard_ns == 0 && told.heard > core->edge.heard)
+		core->edge.heard = told.heard;
 	if (reading->heard_ns == 0 || reading->incarnation != peer->incarnation) {
 		clock->owed |= qr_nodes_of(peer->config.node); /* the peer has just started */
 		*reading = (struct dp_clock_reading){
@@ -313,7 +318,8 @@ bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 
 uint64_t dp_clock_time(const struct dp_core *core)
 {
-	return core->clock.known ? core->clock.middle_ns + core->now_ns : dp_core_wall_clock(core);
+	return core->cluster.clock.known ? core->cluster.clock.middle_ns + core->now_ns
+					 : dp_core_wall_clock(core);
 }
 
 /**
@@ -325,12 +331,13 @@ uint64_t dp_clock_stamp(const struct dp_core *core)
 {
 	struct reading readings[DP_PEERS_MAX + 1];
 	uint64_t wall_ns = dp_core_wall_clock(core);
-	uint64_t latest_ns = core->clock.latest_ns + core->now_ns;
+	uint64_t latest_ns = core->cluster.clock.latest_ns + core->now_ns;
 	uint32_t count;
 
-	if (core->clock.known && wall_ns > latest_ns && is_near(wall_ns, dp_clock_time(core)))
+	if (core->cluster.clock.known && wall_ns > latest_ns &&
+	    is_near(wall_ns, dp_clock_time(core)))
 		return wall_ns;
-	if (core->clock.known)
+	if (core->cluster.clock.known)
 		return latest_ns;
 	count = sorted_readings(core, readings);
 	return count == 0 ? 0 : readings[count - 1].ahead_ns + core->now_ns;
@@ -344,7 +351,7 @@ static bool has_majority(const struct dp_group *group, qr_nodes nodes)
 
 struct qr_guarded_clock dp_clock_guarded(const struct dp_core *core, const struct dp_group *group)
 {
-	const struct dp_clock *clock = &core->clock;
+	const struct dp_clock *clock = &core->cluster.clock;
 	qr_ns known_ns = core->now_ns - clock->since_ns;
 	struct qr_guarded_clock guarded = {
 		.now_ns = clock->earliest_ns + core->now_ns,
@@ -372,7 +379,7 @@ uint64_t dp_clock_age_limit(const struct dp_core *core, const struct dp_group *g
 
 static bool is_retention_paused(const struct dp_core *core)
 {
-	if (core->clock.agreeing == core->clock.heard)
+	if (core->cluster.clock.agreeing == core->cluster.clock.heard)
 		return false;
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		const struct dp_group *group = &core->groups[g];
@@ -380,8 +387,8 @@ static bool is_retention_paused(const struct dp_core *core)
 		if (group->phase == DP_PHASE_RUNNING &&
 		    group->config.settings.retention_age_ms != 0 &&
 		    group->config.settings.compaction != QR_COMPACTION_ON &&
-		    has_majority(group, core->clock.heard) &&
-		    !has_majority(group, core->clock.agreeing))
+		    has_majority(group, core->cluster.clock.heard) &&
+		    !has_majority(group, core->cluster.clock.agreeing))
 			return true;
 	}
 	return false;
@@ -389,7 +396,7 @@ static bool is_retention_paused(const struct dp_core *core)
 
 void dp_clock_view(const struct dp_core *core, struct dp_clock_view *ret_view)
 {
-	const struct dp_clock *clock = &core->clock;
+	const struct dp_clock *clock = &core->cluster.clock;
 	struct reading readings[DP_PEERS_MAX + 1];
 	uint32_t count = sorted_readings(core, readings);
 
@@ -399,14 +406,14 @@ void dp_clock_view(const struct dp_core *core, struct dp_clock_view *ret_view)
 		.paused = is_retention_paused(core),
 		.heard = clock->heard,
 	};
-	if (clock->known && core->wall_ns != 0) {
+	if (clock->known && core->cluster.wall_ns != 0) {
 		ret_view->settled_ns = dp_clock_time(core);
 		if (core->now_ns - clock->stepped_ns < SETTLED_NS) {
 			ret_view->settled_ns -=
 				qr_earlier(clock->leap_ns, ret_view->settled_ns - 1);
 		}
-		ret_view->offset_ns =
-			difference_ns(core->wall_ns - core->wall_at_ns, clock->middle_ns);
+		ret_view->offset_ns = difference_ns(
+			core->cluster.wall_ns - core->cluster.wall_at_ns, clock->middle_ns);
 	}
 	for (uint32_t r = 0; r < count; r++) {
 		/* Where nobody ever agreed, it is not known whose clock is wrong. */

@@ -40,8 +40,8 @@ struct wire_watch dp_contact_report(const struct dp_core *core)
 
 void dp_contact_take_report(struct dp_core *core, qr_node peer, const struct wire_watch *report)
 {
-	core->contact.reporters |= qr_nodes_of(peer);
-	core->contact.reported |= report->followed;
+	core->cluster.contact.reporters |= qr_nodes_of(peer);
+	core->cluster.contact.reported |= report->followed;
 }
 
 static void report_by_host(struct dp_core *core, const struct dp_peer *peer)
@@ -63,7 +63,7 @@ static void report_by_host(struct dp_core *core, const struct dp_peer *peer)
 /** Judge a round with reports and without contact. */
 static void judge(struct dp_core *core, qr_ns round_ns)
 {
-	struct dp_contact *contact = &core->contact;
+	struct dp_contact *contact = &core->cluster.contact;
 	/* If the peers hear no third node either, the fault may as well be theirs or a switch's. */
 	bool is_certain =
 		contact->has_worked && (contact->reported & ~qr_nodes_of(core->config.node)) != 0;
@@ -83,7 +83,7 @@ static void judge(struct dp_core *core, qr_ns round_ns)
 
 void dp_contact_turn(struct dp_core *core)
 {
-	struct dp_contact *contact = &core->contact;
+	struct dp_contact *contact = &core->cluster.contact;
 	qr_ns round_ns = qr_later(ROUND_MIN_NS, core->config.election_timeout_ns);
 	bool has_contact = false;
 
@@ -112,7 +112,7 @@ void dp_contact_turn(struct dp_core *core)
 
 bool dp_core_check_card(struct dp_core *core, const struct wire_card *card)
 {
-	struct dp_contact *contact = &core->contact;
+	struct dp_contact *contact = &core->cluster.contact;
 	bool suspects_card = contact->suspects_card;
 
 	contact->card = *card;
@@ -126,7 +126,7 @@ bool dp_core_check_card(struct dp_core *core, const struct wire_card *card)
 
 enum wire_network dp_core_network(const struct dp_core *core)
 {
-	const struct dp_contact *contact = &core->contact;
+	const struct dp_contact *contact = &core->cluster.contact;
 
 	return contact->card.state > contact->verdict ? contact->card.state : contact->verdict;
 }

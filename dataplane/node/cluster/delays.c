@@ -56,7 +56,7 @@ static qr_ns oldest_write_age(const struct dp_core *core)
 
 void dp_delays_round(struct dp_core *core, qr_ns late_ns)
 {
-	struct dp_delays *delays = &core->delays;
+	struct dp_delays *delays = &core->cluster.delays;
 	qr_ns timeout_ns = core->config.election_timeout_ns;
 	qr_ns elapsed_ns = core->now_ns - delays->round_ns;
 
@@ -86,8 +86,9 @@ struct wire_times dp_delays_tell(const struct dp_core *core, struct dp_peer *pee
 	struct dp_peer_delays *known = &peer->delays;
 	struct wire_times times = {
 		.sent_ns = qr_later(core->now_ns, 1),
-		.disk_ns = qr_later(core->delays.disk.value_ns, core->delays.pending_ns),
-		.slowness_ns = core->delays.slowness_ns,
+		.disk_ns = qr_later(core->cluster.delays.disk.value_ns,
+				    core->cluster.delays.pending_ns),
+		.slowness_ns = core->cluster.delays.slowness_ns,
 	};
 
 	if (known->stamp_ns != 0)
@@ -161,15 +162,15 @@ void dp_delays_apply(const struct dp_core *core, struct dp_group *group)
 		trips_ns[p] = peer->delays.trip.value_ns;
 		disks_ns[p] = peer->delays.disk_ns;
 	}
-	own->round = core->delays.round;
+	own->round = core->cluster.delays.round;
 	own->trip_ns = quorum_delay(core, group, trips_ns);
 	own->election_ns = qr_later(core->config.election_timeout_ns, MARGIN * own->trip_ns);
 	disk_ns = quorum_delay(core, group, disks_ns);
 	if (group->status->role != QR_ROLE_LEADER) {
-		disk_ns = qr_later(disk_ns, core->delays.disk.value_ns);
+		disk_ns = qr_later(disk_ns, core->cluster.delays.disk.value_ns);
 	} else if (configuration->voters == qr_nodes_of(core->config.node)) {
 		/* No other replica could do better. */
-		disk_ns = qr_later(DP_DELAY_MAX_NS, core->delays.disk.value_ns);
+		disk_ns = qr_later(DP_DELAY_MAX_NS, core->cluster.delays.disk.value_ns);
 	}
 	own->write_ns = qr_later(own->election_ns, MARGIN * disk_ns);
 	qr_replica_set_timeouts(group->replica, own->election_ns, own->write_ns - own->election_ns);
@@ -177,7 +178,7 @@ void dp_delays_apply(const struct dp_core *core, struct dp_group *group)
 
 qr_nodes dp_delays_faster_peers(const struct dp_core *core)
 {
-	qr_ns own_ns = core->delays.slowness_ns;
+	qr_ns own_ns = core->cluster.delays.slowness_ns;
 	qr_nodes nodes = 0;
 
 	if (own_ns < core->config.heartbeat_interval_ns)
@@ -193,5 +194,5 @@ qr_nodes dp_delays_faster_peers(const struct dp_core *core)
 
 bool dp_core_is_slow(const struct dp_core *core)
 {
-	return core->now_ns < core->delays.slow_until_ns;
+	return core->now_ns < core->cluster.delays.slow_until_ns;
 }

@@ -36,11 +36,11 @@ void dp_core_peer_gone(struct dp_core *core, qr_node node, qr_ns now_ns)
 		return;
 	peer->is_gone = true;
 	if (dp_core_is_crowded(core))
-		core->pace.checks_rests = true;
+		core->shared.pace.checks_rests = true;
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
 
-		if (core->pace.checks_rests && (core->marks[g] & DP_MARK_RESTS) != 0)
+		if (core->shared.pace.checks_rests && (core->marks[g] & DP_MARK_RESTS) != 0)
 			continue;
 		if (group->phase == DP_PHASE_RUNNING && group->status->leader == node)
 			dp_gone_hint(core, group);
@@ -56,13 +56,14 @@ void dp_gone_suspect(struct dp_core *core, const struct dp_group *group)
 	leader = dp_core_find_peer(core, group->status->leader);
 	if (leader != NULL && leader->watches &&
 	    core->now_ns - leader->told_ns >= PROBE_INTERVAL_NS)
-		core->suspects |= qr_nodes_of(leader->config.node);
+		core->cluster.suspects |= qr_nodes_of(leader->config.node);
 }
 
 void dp_gone_turn(struct dp_core *core)
 {
-	while (core->suspects != 0) {
-		struct dp_peer *peer = dp_core_find_peer(core, qr_nodes_take(&core->suspects));
+	while (core->cluster.suspects != 0) {
+		struct dp_peer *peer =
+			dp_core_find_peer(core, qr_nodes_take(&core->cluster.suspects));
 
 		if (peer != NULL)
 			dp_rest_tell(core, peer);

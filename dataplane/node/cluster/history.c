@@ -29,13 +29,14 @@ static bool is_replaced(const struct dp_core *core)
 
 static void introduce_to_all(struct dp_core *core)
 {
-	core->history.owed = dp_core_peers(core);
-	core->history.asked = qr_history_is_open(&core->history.own) ? core->history.owed : 0;
+	core->cluster.history.owed = dp_core_peers(core);
+	core->cluster.history.asked =
+		qr_history_is_open(&core->cluster.history.own) ? core->cluster.history.owed : 0;
 }
 
 static void adopt(struct dp_core *core, const struct qr_history *next)
 {
-	struct dp_history *history = &core->history;
+	struct dp_history *history = &core->cluster.history;
 
 	if (qr_history_is_open(&history->own) && history->own.origin == next->origin)
 		history->closed_ns = core->now_ns;
@@ -63,7 +64,7 @@ static void offer(struct dp_history *history, const struct qr_history *offered)
 
 struct dp_history_news dp_core_take_history_news(struct dp_core *core, uint64_t origin)
 {
-	struct dp_history_news *shared = &core->history.news;
+	struct dp_history_news *shared = &core->cluster.history.news;
 	bool is_current =
 		__atomic_load_n(&shared->origin, __ATOMIC_ACQUIRE) == origin; /* with H6 */
 	struct dp_history_news news = {
@@ -102,7 +103,7 @@ static bool is_blank(const struct qr_history *history)
 void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 			const struct qr_reader *messages)
 {
-	struct dp_history *history = &core->history;
+	struct dp_history *history = &core->cluster.history;
 	const struct qr_history *own = &history->own;
 	qr_node node = peer->config.node;
 	struct wire_history told;
@@ -135,7 +136,7 @@ void dp_history_receive(struct dp_core *core, const struct dp_peer *peer,
 
 void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer)
 {
-	struct dp_history *history = &core->history;
+	struct dp_history *history = &core->cluster.history;
 
 	/* A history without a tag only replies: every other history introduces itself to it. */
 	if ((qr_history_tag(&history->own) == 0 && !qr_history_is_open(&history->own)) ||
@@ -148,7 +149,7 @@ void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer)
 
 bool dp_history_admits(const struct dp_core *core, uint64_t tag, enum wire_source source)
 {
-	const struct dp_history *history = &core->history;
+	const struct dp_history *history = &core->cluster.history;
 
 	if (is_replaced(core))
 		return false;
@@ -164,13 +165,14 @@ bool dp_history_admits(const struct dp_core *core, uint64_t tag, enum wire_sourc
 
 static struct wire_history describe(const struct dp_core *core)
 {
-	return (struct wire_history){core->history.own, all_nodes(core), core->history.news.foreign,
+	return (struct wire_history){core->cluster.history.own, all_nodes(core),
+				     core->cluster.history.news.foreign,
 				     .is_replaced = is_replaced(core)};
 }
 
 static void introduce(struct dp_core *core, const struct dp_peer *peer)
 {
-	struct dp_history *history = &core->history;
+	struct dp_history *history = &core->cluster.history;
 	struct wire_history message = describe(core);
 	struct qr_writer writer;
 	struct dp_tx *tx = dp_send_begin_peer(core, peer, &writer);
@@ -186,7 +188,7 @@ void dp_history_put_status(const struct dp_core *core, struct qr_writer *writer)
 {
 	struct wire_history message;
 
-	if ((core->history.own.origin == 0 && core->history.news.foreign == 0) ||
+	if ((core->cluster.history.own.origin == 0 && core->cluster.history.news.foreign == 0) ||
 	    qr_writer_left(writer) < WIRE_MESSAGE_HEADER_BYTES + WIRE_HISTORY_BYTES + LEVEL_ROOM)
 		return;
 	message = describe(core);
@@ -201,13 +203,13 @@ static bool may_close(const struct dp_core *core)
 {
 	qr_nodes peers = dp_core_peers(core);
 
-	return (peers & ~core->history.waiting) == 0 &&
+	return (peers & ~core->cluster.history.waiting) == 0 &&
 	       (peers & (qr_nodes_of(core->config.node) - 1)) == 0;
 }
 
 static void look_for_entries(struct dp_core *core)
 {
-	struct dp_history_news *news = &core->history.news;
+	struct dp_history_news *news = &core->cluster.history.news;
 	bool has_entries = news->has_entries;
 
 	for (uint32_t g = 0; g < core->group_count && !has_entries; g++) {
@@ -221,7 +223,7 @@ static void look_for_entries(struct dp_core *core)
 
 static void follow_published(struct dp_core *core, const struct qr_history *published)
 {
-	struct dp_history *history = &core->history;
+	struct dp_history *history = &core->cluster.history;
 	const struct qr_history *own = &history->own;
 
 	if (qr_history_is_open(published) && published->origin == own->origin) {
@@ -235,7 +237,7 @@ static void follow_published(struct dp_core *core, const struct qr_history *publ
 
 static void forget_silent_peers(struct dp_core *core)
 {
-	struct dp_history *history = &core->history;
+	struct dp_history *history = &core->cluster.history;
 
 	for (qr_nodes left = history->news.foreign; left != 0;) {
 		qr_node node = qr_nodes_take(&left);
@@ -247,7 +249,7 @@ static void forget_silent_peers(struct dp_core *core)
 
 void dp_history_turn(struct dp_core *core)
 {
-	struct dp_history *history = &core->history;
+	struct dp_history *history = &core->cluster.history;
 
 	if (core->published != NULL)
 		follow_published(core, &core->published->history);
@@ -276,6 +278,6 @@ bool dp_history_awaits_settings(const struct dp_core *core)
 {
 	const struct dp_layout *layout = core->published != NULL ? core->published->layout : NULL;
 
-	return (core->history.own.flags & QR_HISTORY_GOVERNED) != 0 &&
+	return (core->cluster.history.own.flags & QR_HISTORY_GOVERNED) != 0 &&
 	       (layout == NULL || layout->version == 0);
 }

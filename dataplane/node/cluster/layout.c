@@ -21,7 +21,7 @@
 
 const struct dp_layout_fetched *dp_core_layout_fetched(const struct dp_core *core)
 {
-	return &core->layout.fetched;
+	return &core->cluster.layout.fetched;
 }
 
 /** NULL on the cores that take no part. */
@@ -32,7 +32,7 @@ static const struct dp_layout *own_layout(const struct dp_core *core)
 
 static struct dp_layout_peer *state_of(struct dp_core *core, const struct dp_peer *peer)
 {
-	struct dp_layout_peer *state = &core->layout.peers[peer->config.node];
+	struct dp_layout_peer *state = &core->cluster.layout.peers[peer->config.node];
 
 	if (state->incarnation != peer->incarnation)
 		*state = (struct dp_layout_peer){.incarnation = peer->incarnation};
@@ -82,7 +82,7 @@ static void serve(struct dp_core *core, const struct dp_peer *peer)
 			state->awaits_text);
 		state->awaits_answer = false;
 	}
-	if (core->layout.offered != own->version)
+	if (core->cluster.layout.offered != own->version)
 		state->offer_at_ns = state->offer_pause_ns = 0;
 	if (state->version >= own->version || core->now_ns < state->offer_at_ns)
 		return;
@@ -97,7 +97,7 @@ static void serve(struct dp_core *core, const struct dp_peer *peer)
 /** Start to fetch the newest layout that a peer has reported, if it is newer than this node's. */
 static void choose_source(struct dp_core *core, const struct dp_layout *own)
 {
-	struct dp_layout_exchange *exchange = &core->layout;
+	struct dp_layout_exchange *exchange = &core->cluster.layout;
 	uint64_t newest = own->version;
 
 	if (own->released != exchange->fetched.count)
@@ -119,7 +119,7 @@ static void choose_source(struct dp_core *core, const struct dp_layout *own)
 
 static void fetch(struct dp_core *core, const struct dp_layout *own)
 {
-	struct dp_layout_exchange *exchange = &core->layout;
+	struct dp_layout_exchange *exchange = &core->cluster.layout;
 	const struct dp_peer *peer = dp_core_find_peer(core, exchange->source);
 
 	if (peer == NULL || state_of(core, peer)->version <= own->version) {
@@ -137,7 +137,7 @@ static void fetch(struct dp_core *core, const struct dp_layout *own)
 static void take_piece(struct dp_core *core, const struct dp_layout *own,
 		       const struct wire_layout *piece)
 {
-	struct dp_layout_exchange *exchange = &core->layout;
+	struct dp_layout_exchange *exchange = &core->cluster.layout;
 
 	if (piece->total_bytes > own->inbox_bytes)
 		return;
@@ -172,14 +172,14 @@ void dp_layout_pump(struct dp_core *core)
 {
 	const struct dp_layout *own = own_layout(core);
 
-	if (own == NULL || core->now_ns < core->layout.look_at_ns)
+	if (own == NULL || core->now_ns < core->cluster.layout.look_at_ns)
 		return;
-	core->layout.look_at_ns = core->now_ns + POLL_NS;
+	core->cluster.layout.look_at_ns = core->now_ns + POLL_NS;
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		if (core->peers[p].config.node != 0)
 			serve(core, &core->peers[p]);
 	}
-	core->layout.offered = own->version;
+	core->cluster.layout.offered = own->version;
 	fetch(core, own);
 }
 
@@ -202,9 +202,9 @@ bool dp_layout_receive(struct dp_core *core, const struct dp_peer *peer,
 		state->awaits_answer = true;
 		state->awaits_text = message.kind == WIRE_LAYOUT_FETCH;
 		state->offset = message.offset;
-	} else if (peer->config.node == core->layout.source) {
+	} else if (peer->config.node == core->cluster.layout.source) {
 		take_piece(core, own, &message);
 	}
-	core->layout.look_at_ns = 0;
+	core->cluster.layout.look_at_ns = 0;
 	return true;
 }

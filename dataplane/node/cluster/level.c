@@ -12,7 +12,7 @@
 
 uint8_t dp_core_learned_level(const struct dp_core *core)
 {
-	return __atomic_load_n(&core->levels.learned, __ATOMIC_RELAXED);
+	return __atomic_load_n(&core->cluster.levels.learned, __ATOMIC_RELAXED);
 }
 
 /*
@@ -51,7 +51,7 @@ void dp_level_hear(struct dp_peer *peer, struct qr_message *message)
 
 void dp_level_forget(struct dp_core *core, struct dp_peer *peer)
 {
-	core->levels.empty &= ~qr_nodes_of(peer->config.node);
+	core->cluster.levels.empty &= ~qr_nodes_of(peer->config.node);
 	peer->is_outdated = false;
 }
 
@@ -60,8 +60,8 @@ static void learn(struct dp_core *core, uint8_t level)
 	if (level == WIRE_LEVEL_UNKNOWN)
 		return;
 	level = (uint8_t)qr_later(qr_earlier(level, WIRE_LEVEL_NEWEST), WIRE_LEVEL_OLDEST);
-	if (level > core->levels.learned)
-		__atomic_store_n(&core->levels.learned, level, __ATOMIC_RELAXED);
+	if (level > core->cluster.levels.learned)
+		__atomic_store_n(&core->cluster.levels.learned, level, __ATOMIC_RELAXED);
 }
 
 static bool takes_part(const struct dp_core *core)
@@ -89,8 +89,8 @@ static bool is_cluster_new(const struct dp_core *core)
 	for (uint32_t p = 0; p < core->peer_count; p++)
 		peers |= qr_nodes_of(core->peers[p].config.node);
 	return core->published->level.confirmed == WIRE_LEVEL_UNKNOWN &&
-	       core->levels.learned == WIRE_LEVEL_UNKNOWN &&
-	       (peers & ~qr_nodes_of(0) & ~core->levels.empty) == 0;
+	       core->cluster.levels.learned == WIRE_LEVEL_UNKNOWN &&
+	       (peers & ~qr_nodes_of(0) & ~core->cluster.levels.empty) == 0;
 }
 
 bool dp_level_receive(struct dp_core *core, const struct dp_peer *peer,
@@ -104,7 +104,7 @@ bool dp_level_receive(struct dp_core *core, const struct dp_peer *peer,
 	if (!takes_part(core))
 		return true;
 	if (told.confirmed == WIRE_LEVEL_UNKNOWN)
-		core->levels.empty |= qr_nodes_of(peer->config.node);
+		core->cluster.levels.empty |= qr_nodes_of(peer->config.node);
 	learn(core, told.confirmed);
 	if (is_cluster_new(core))
 		learn(core, WIRE_LEVEL_NEWEST);

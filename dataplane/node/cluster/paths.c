@@ -38,7 +38,7 @@ enum qr_error dp_paths_request(struct dp_core *core, const struct wire_message *
 	enum qr_error error = wire_get_path(message, &job.path);
 
 	if (error == QR_OK)
-		add_job(&core->paths, &job);
+		add_job(&core->cluster.paths, &job);
 	return error;
 }
 
@@ -51,7 +51,7 @@ void dp_paths_take_probe(struct dp_core *core, qr_node peer, const struct wire_m
 		dp_core_drop(core, WIRE_DROP_MALFORMED);
 		return;
 	}
-	counts = &find_or_add(&core->paths, probe.series, peer)->counts;
+	counts = &find_or_add(&core->cluster.paths, probe.series, peer)->counts;
 	if (probe.is_echo) {
 		counts->echoed++;
 		counts->round_trips_ns += core->now_ns - probe.sent_ns;
@@ -63,7 +63,7 @@ void dp_paths_take_probe(struct dp_core *core, qr_node peer, const struct wire_m
 		counts->largest_bytes = probe.datagram_bytes;
 	probe.is_echo = true;
 	probe.datagram_bytes = WIRE_PROBE_MIN;
-	add_job(&core->paths, &(struct dp_path_job){.path.peer = peer, .echo = probe});
+	add_job(&core->cluster.paths, &(struct dp_path_job){.path.peer = peer, .echo = probe});
 }
 
 static void send_probe(struct dp_core *core, const struct dp_peer *peer,
@@ -83,13 +83,13 @@ static void send_probe(struct dp_core *core, const struct dp_peer *peer,
 static void serve(struct dp_core *core, const struct dp_peer *peer, const struct dp_path_job *job)
 {
 	const struct wire_path *path = &job->path;
-	struct dp_series *series = find_or_add(&core->paths, path->series, path->peer);
+	struct dp_series *series = find_or_add(&core->cluster.paths, path->series, path->peer);
 	struct wire_path_reply reply = {
 		.request = path->request,
 		.datagram_max = peer != NULL ? (uint16_t)peer->config.datagram_max : 0,
 		.is_closed = dp_core_link_is_down(core, path->peer),
 		.election_timeout_ns = core->config.election_timeout_ns,
-		.card = core->contact.card,
+		.card = core->cluster.contact.card,
 	};
 	struct qr_writer writer;
 	struct dp_tx *tx;
@@ -117,8 +117,10 @@ static void serve(struct dp_core *core, const struct dp_peer *peer, const struct
 /* The jobs leave at least half of a turn's buffers to replication. Each job takes up to two. */
 void dp_paths_pump(struct dp_core *core)
 {
-	while (core->paths.job_count != 0 && core->tx_used + 2 <= core->tx_max / 2) {
-		const struct dp_path_job *job = &core->paths.jobs[--core->paths.job_count];
+	while (core->cluster.paths.job_count != 0 &&
+	       core->edge.tx_used + 2 <= core->edge.tx_max / 2) {
+		const struct dp_path_job *job =
+			&core->cluster.paths.jobs[--core->cluster.paths.job_count];
 		const struct dp_peer *peer = dp_core_find_peer(core, job->path.peer);
 
 		if (job->echo.is_echo) {

@@ -32,9 +32,9 @@ static void remove_peer(struct dp_core *core, uint32_t position)
 	dp_level_forget(core, peer);
 	for (uint32_t g = 0; g < core->group_count; g++)
 		dp_replicate_forget(core, &core->groups[g], position);
-	core->clock.readings[position] = (struct dp_clock_reading){0};
-	core->clock.told &= ~qr_nodes_of(peer->config.node);
-	core->clock.owed &= ~qr_nodes_of(peer->config.node);
+	core->cluster.clock.readings[position] = (struct dp_clock_reading){0};
+	core->cluster.clock.told &= ~qr_nodes_of(peer->config.node);
+	core->cluster.clock.owed &= ~qr_nodes_of(peer->config.node);
 	*peer = (struct dp_peer){.mail = mail};
 	dp_lanes_init(core, peer);
 }

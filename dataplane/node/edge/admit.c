@@ -90,7 +90,7 @@ static void take_foreign(struct dp_core *core, const struct dp_peer *peer, uint6
 {
 	struct seal_header header;
 	struct qr_reader messages =
-		qr_reader_over(core->guard.messages, datagram.size_bytes - WIRE_HEADER_BYTES);
+		qr_reader_over(core->edge.guard.messages, datagram.size_bytes - WIRE_HEADER_BYTES);
 
 	if (tag != WIRE_INTRODUCTION_TAG) {
 		dp_core_drop(core, WIRE_DROP_FOREIGN);
@@ -99,7 +99,7 @@ static void take_foreign(struct dp_core *core, const struct dp_peer *peer, uint6
 			   ? seal_header_read(datagram, &header) == QR_OK &&
 				     header.kind == SEAL_LINK &&
 				     dp_guard_open_link(core, peer, &header, datagram, from)
-			   : core->guard.security.policy.mode != SEAL_MODE_REQUIRED &&
+			   : core->edge.guard.security.policy.mode != SEAL_MODE_REQUIRED &&
 				     wire_open(datagram, &header.wire, &messages) == QR_OK) {
 		dp_history_receive(core, peer, &messages);
 	}
@@ -148,7 +148,7 @@ static bool admit_unsealed(struct dp_core *core, struct qr_span datagram,
 	}
 	if (!is_for_us(core, &header.wire, datagram, from))
 		return false;
-	if (core->guard.security.policy.mode == SEAL_MODE_REQUIRED) {
+	if (core->edge.guard.security.policy.mode == SEAL_MODE_REQUIRED) {
 		dp_denials_note(core, DP_DENIAL_OPEN, from, NULL, 0);
 		dp_greetings_refuse(core, &header, from, SEAL_REFUSED_OPEN);
 		return false;
@@ -171,7 +171,7 @@ static bool admit_sealed(struct dp_core *core, struct qr_span datagram, struct d
 	if (!is_for_us(core, &header.wire, datagram, from))
 		return false;
 	*ret_messages =
-		qr_reader_over(core->guard.messages, datagram.size_bytes - WIRE_HEADER_BYTES);
+		qr_reader_over(core->edge.guard.messages, datagram.size_bytes - WIRE_HEADER_BYTES);
 	if (header.kind == SEAL_LINK) {
 		*ret_peer = find_sender(core, &header.wire, from, true);
 		if (*ret_peer == NULL ||
@@ -198,7 +198,7 @@ bool dp_admit(struct dp_core *core, struct qr_span datagram, struct dp_address *
 	from->channel = 0;
 	*ret_peer = NULL;
 	/* A node without keys treats a sealed datagram as an unknown protocol version. */
-	if (core->guard.security.ring.count == 0 || !seal_is_envelope(datagram))
+	if (core->edge.guard.security.ring.count == 0 || !seal_is_envelope(datagram))
 		return admit_unsealed(core, datagram, from, ret_peer, ret_messages);
 	return admit_sealed(core, datagram, from, ret_peer, ret_messages);
 }

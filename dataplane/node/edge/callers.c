@@ -35,7 +35,7 @@ static bool has_expired(const struct dp_core *core, const struct seal_ticket *ti
 /** Why the channel has ended, or SEAL_REFUSED_NOT. A channel that has ended stays ended. */
 static enum seal_refusal refusal_of(const struct dp_core *core, struct dp_caller *channel)
 {
-	const struct dp_security *security = &core->guard.security;
+	const struct dp_security *security = &core->edge.guard.security;
 
 	if (channel->refusal == SEAL_REFUSED_NOT && channel->checked_version != security->version) {
 		channel->checked_version = security->version;
@@ -70,7 +70,7 @@ static bool is_repeated(const struct dp_caller *channel, const struct seal_guest
 static void create_channel(struct dp_core *core, uint32_t position, const struct seal_guest *guest,
 			   const struct dp_address *from)
 {
-	struct dp_guard *guard = &core->guard;
+	struct dp_guard *guard = &core->edge.guard;
 	struct dp_caller *channel = &guard->channels[position];
 	struct seal_handshake *handshake = &channel->guest.handshake;
 	struct seal_secret drawn = dp_guard_draw(core, "channel", ++guard->channels_created);
@@ -99,7 +99,7 @@ static struct dp_caller *find_or_create_channel(struct dp_core *core,
 						const struct seal_guest *guest,
 						const struct dp_address *from)
 {
-	struct dp_guard *guard = &core->guard;
+	struct dp_guard *guard = &core->edge.guard;
 	uint32_t mark = seal_handshake_mark(&guest->handshake);
 	uint32_t first = mark % (guard->channel_count / DP_CALLER_WAYS) * DP_CALLER_WAYS;
 	uint32_t oldest = first;    /* a free slot has use_tick 0 */
@@ -131,14 +131,15 @@ void dp_callers_hello(struct dp_core *core, const struct seal_header *header,
 	enum seal_refusal refusal;
 	struct seal_guest guest;
 
-	if (core->wall_ns == 0)
+	if (core->cluster.wall_ns == 0)
 		return; /* the time is not known yet, so expiry cannot be checked */
-	if (seal_hello_read(&core->guard.security.ring, datagram, &guest) != QR_OK) {
+	if (seal_hello_read(&core->edge.guard.security.ring, datagram, &guest) != QR_OK) {
 		deny(core, header, from, NULL, SEAL_REFUSED_KEY);
 		return;
 	}
-	refusal = has_expired(core, &guest.ticket) ? SEAL_REFUSED_EXPIRED
-						   : check_ticket(&core->guard.security, &guest);
+	refusal = has_expired(core, &guest.ticket)
+			  ? SEAL_REFUSED_EXPIRED
+			  : check_ticket(&core->edge.guard.security, &guest);
 	if (refusal == SEAL_REFUSED_NOT) {
 		dp_greetings_welcome(core, find_or_create_channel(core, &guest, from));
 	} else {
@@ -165,7 +166,7 @@ static struct dp_caller *look_up(struct dp_guard *guard, uint32_t number,
 bool dp_callers_open(struct dp_core *core, const struct seal_header *header,
 		     struct qr_span datagram, struct dp_address *from)
 {
-	struct dp_caller *channel = look_up(&core->guard, (uint32_t)header->flow, from);
+	struct dp_caller *channel = look_up(&core->edge.guard, (uint32_t)header->flow, from);
 	struct dp_caller_place *place;
 
 	if (channel == NULL || channel->guest.handshake.channel != header->flow) {
@@ -177,7 +178,7 @@ bool dp_callers_open(struct dp_core *core, const struct seal_header *header,
 		dp_core_drop(core, WIRE_DROP_REPLAYED);
 		return false;
 	}
-	if (!seal_open(&channel->in, datagram, core->guard.messages)) {
+	if (!seal_open(&channel->in, datagram, core->edge.guard.messages)) {
 		dp_denials_note(core, DP_DENIAL_FORGED, from, NULL, 0);
 		return false;
 	}
@@ -187,22 +188,23 @@ bool dp_callers_open(struct dp_core *core, const struct seal_header *header,
 		deny(core, header, from, &channel->guest.ticket, channel->refusal);
 		return false;
 	}
-	place = &core->guard.places[header->flow & POSITION_MASK];
+	place = &core->edge.guard.places[header->flow & POSITION_MASK];
 	place->is_used = true;
-	place->use_tick = ++core->guard.use_tick;
+	place->use_tick = ++core->edge.guard.use_tick;
 	return true;
 }
 
 struct dp_caller *dp_callers_find(struct dp_core *core, const struct dp_address *address)
 {
-	struct dp_caller *channel = look_up(&core->guard, address->channel, address);
+	struct dp_caller *channel = look_up(&core->edge.guard, address->channel, address);
 
 	return channel != NULL && refusal_of(core, channel) == SEAL_REFUSED_NOT ? channel : NULL;
 }
 
 uint64_t dp_callers_subject(const struct dp_core *core, const struct dp_address *from)
 {
-	return from->channel != 0 ? core->guard.channels[from->channel & POSITION_MASK].subject : 0;
+	return from->channel != 0 ? core->edge.guard.channels[from->channel & POSITION_MASK].subject
+				  : 0;
 }
 
 /* ---- rights ---- */
@@ -212,14 +214,14 @@ unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *
 {
 	if (from->channel == 0)
 		return SEAL_ALL_RIGHTS;
-	return seal_ticket_rights(&core->guard.channels[from->channel & POSITION_MASK].guest.ticket,
-				  name);
+	return seal_ticket_rights(
+		&core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket, name);
 }
 
 bool dp_callers_hold_key(const struct dp_core *core, const struct dp_address *from)
 {
 	return from->channel == 0 ||
-	       core->guard.channels[from->channel & POSITION_MASK].guest.ticket.issued ==
+	       core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket.issued ==
 		       SEAL_OF_KEY;
 }
 
@@ -363,11 +365,11 @@ bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 	enum dp_denial_kind denial;
 
 	if (from->channel == 0) {
-		QR_ASSERT(core->guard.security.policy.mode != SEAL_MODE_REQUIRED);
-		return core->guard.security.policy.mode == SEAL_MODE_OFF ||
+		QR_ASSERT(core->edge.guard.security.policy.mode != SEAL_MODE_REQUIRED);
+		return core->edge.guard.security.policy.mode == SEAL_MODE_OFF ||
 		       !is_archive_mark(request);
 	}
-	ticket = &core->guard.channels[from->channel & POSITION_MASK].guest.ticket;
+	ticket = &core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket;
 	if (is_permitted(ticket, request, log, &denial) ||
 	    (log != NULL && seal_acl_may_cover(log) && is_permitted_by_acl(ticket, request, log)))
 		return true;

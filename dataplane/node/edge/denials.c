@@ -27,7 +27,7 @@ static bool is_alike(const struct dp_denial *a, const struct dp_denial *b)
 void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struct dp_address *from,
 		     const struct seal_ticket *ticket, qr_group group)
 {
-	struct dp_guard *guard = &core->guard;
+	struct dp_guard *guard = &core->edge.guard;
 	struct dp_denial denial = {
 		.kind = kind,
 		.count = 1,
@@ -51,7 +51,7 @@ void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struc
 
 bool dp_core_take_denial(struct dp_core *core, struct dp_denial *ret_denial)
 {
-	struct dp_guard *guard = &core->guard;
+	struct dp_guard *guard = &core->edge.guard;
 
 	if (guard->denial_count == 0)
 		return false;

@@ -31,21 +31,21 @@ void dp_greetings_refuse(struct dp_core *core, const struct seal_header *request
 		.flow = request->flow,
 	};
 
-	if (request->wire.from == 0 && core->guard.greeting_count < REFUSALS_MAX)
-		seal_refusal_write(&header, enqueue(&core->guard, from, WIRE_HEADER_BYTES));
+	if (request->wire.from == 0 && core->edge.guard.greeting_count < REFUSALS_MAX)
+		seal_refusal_write(&header, enqueue(&core->edge.guard, from, WIRE_HEADER_BYTES));
 }
 
 void dp_greetings_welcome(struct dp_core *core, const struct dp_caller *channel)
 {
-	if (core->guard.greeting_count == DP_GREETINGS_MAX)
+	if (core->edge.guard.greeting_count == DP_GREETINGS_MAX)
 		return; /* the client repeats its HELLO */
 	seal_welcome_write(&channel->guest.handshake, &channel->guest.session,
-			   enqueue(&core->guard, &channel->address, SEAL_WELCOME_BYTES));
+			   enqueue(&core->edge.guard, &channel->address, SEAL_WELCOME_BYTES));
 }
 
 void dp_greetings_flush(struct dp_core *core)
 {
-	struct dp_guard *guard = &core->guard;
+	struct dp_guard *guard = &core->edge.guard;
 
 	for (unsigned n = 0; n < GREETINGS_PER_TURN && guard->greeting_count != 0; n++) {
 		const struct dp_greeting *greeting = &guard->greetings[guard->greeting_count - 1];

@@ -21,7 +21,7 @@ static void adopt(struct dp_core *core, const struct dp_security *security)
 	QR_ASSERT(security->ring.count != 0 || security->policy.mode == SEAL_MODE_OFF);
 	QR_ASSERT(security->ring.count == 0 ||
 		  memcmp(&core->config.entropy, &none, sizeof(none)) != 0);
-	core->guard.security = *security;
+	core->edge.guard.security = *security;
 }
 
 void dp_guard_create(struct dp_core *core, struct qr_arena *arena,
@@ -37,12 +37,12 @@ void dp_guard_create(struct dp_core *core, struct qr_arena *arena,
 	QR_ASSERT(count <= CHANNELS_MAX);
 	if (core == NULL)
 		return;
-	core->guard.messages = messages;
-	core->guard.channel_count = count;
-	core->guard.places = places;
-	core->guard.channels = channels;
+	core->edge.guard.messages = messages;
+	core->edge.guard.channel_count = count;
+	core->edge.guard.places = places;
+	core->edge.guard.channels = channels;
 	drawn = dp_guard_draw(core, "links", 0);
-	memcpy(&core->guard.flow, drawn.bytes, sizeof(core->guard.flow));
+	memcpy(&core->edge.guard.flow, drawn.bytes, sizeof(core->edge.guard.flow));
 	if (config->security != NULL)
 		adopt(core, config->security);
 	core->config.security = NULL;
@@ -53,7 +53,7 @@ void dp_guard_follow(struct dp_core *core)
 	const struct dp_security *security =
 		core->published != NULL ? core->published->security : NULL;
 
-	if (security != NULL && security->version != core->guard.security.version)
+	if (security != NULL && security->version != core->edge.guard.security.version)
 		adopt(core, security);
 }
 
@@ -78,7 +78,7 @@ static bool open_new_flow(struct dp_core *core, struct dp_link_flow *link,
 	bool is_authentic;
 
 	seal_flow_of_link(&candidate.flow, key, header, core->config.core);
-	is_authentic = seal_open(&candidate.flow, datagram, core->guard.messages);
+	is_authentic = seal_open(&candidate.flow, datagram, core->edge.guard.messages);
 	if (is_authentic)
 		*link = candidate;
 	seal_wipe(&candidate, sizeof(candidate));
@@ -89,11 +89,12 @@ bool dp_guard_open_link(struct dp_core *core, const struct dp_peer *peer,
 			const struct seal_header *header, struct qr_span datagram,
 			const struct dp_address *from)
 {
-	struct dp_link_flow *link = &core->guard.from_peers[dp_core_peer_position(core, peer)];
-	const struct seal_key *key = seal_keyring_find(&core->guard.security.ring, header->key);
+	struct dp_link_flow *link = &core->edge.guard.from_peers[dp_core_peer_position(core, peer)];
+	const struct seal_key *key =
+		seal_keyring_find(&core->edge.guard.security.ring, header->key);
 
 	if (key != NULL &&
-	    (is_flow_of(link, header) ? seal_open(&link->flow, datagram, core->guard.messages)
+	    (is_flow_of(link, header) ? seal_open(&link->flow, datagram, core->edge.guard.messages)
 				      : open_new_flow(core, link, key, header, datagram)))
 		return true;
 	dp_denials_note(core, DP_DENIAL_FORGED, from, NULL, 0);
@@ -103,12 +104,12 @@ bool dp_guard_open_link(struct dp_core *core, const struct dp_peer *peer,
 static size_t encrypt_for_peer(struct dp_core *core, const struct dp_peer *peer,
 			       const struct wire_header *wire, struct qr_writer *writer)
 {
-	const struct seal_key *key = &core->guard.security.ring.keys[0];
+	const struct seal_key *key = &core->edge.guard.security.ring.keys[0];
 	struct seal_header header = {
-		.wire = *wire, .kind = SEAL_LINK, .key = key->id, .flow = core->guard.flow};
+		.wire = *wire, .kind = SEAL_LINK, .key = key->id, .flow = core->edge.guard.flow};
 	struct dp_link_flow *link;
 
-	link = &core->guard.to_peers[dp_core_peer_position(core, peer)];
+	link = &core->edge.guard.to_peers[dp_core_peer_position(core, peer)];
 	if (!is_flow_of(link, &header)) {
 		link->header = header;
 		seal_flow_of_link(&link->flow, key, &header, core->config.core);
@@ -133,7 +134,7 @@ static size_t encrypt_for_client(struct dp_caller *channel, const struct wire_he
 bool dp_guard_reaches(struct dp_core *core, const struct dp_address *to)
 {
 	return to->channel != 0 ? dp_callers_find(core, to) != NULL
-				: core->guard.security.policy.mode != SEAL_MODE_REQUIRED;
+				: core->edge.guard.security.policy.mode != SEAL_MODE_REQUIRED;
 }
 
 static struct wire_header next_header(struct dp_core *core, qr_node peer)
@@ -143,8 +144,8 @@ static struct wire_header next_header(struct dp_core *core, qr_node peer)
 		.from = core->config.node,
 		.to = peer,
 		.cluster = core->config.cluster,
-		.incarnation = core->incarnation,
-		.counter = ++core->counter,
+		.incarnation = core->edge.incarnation,
+		.counter = ++core->edge.counter,
 	};
 }
 
@@ -158,7 +159,7 @@ size_t dp_guard_finish_for_peer(struct dp_core *core, const struct dp_peer *peer
 	header.cluster =
 		wire_link_id(header.cluster, core->config.generation, peer->config.generation) ^
 		tag;
-	return core->guard.security.policy.mode != SEAL_MODE_OFF
+	return core->edge.guard.security.policy.mode != SEAL_MODE_OFF
 		       ? encrypt_for_peer(core, peer, &header, writer)
 		       : wire_finish(writer, &header);
 }
@@ -169,7 +170,7 @@ size_t dp_guard_finish(struct dp_core *core, const struct dp_tx *tx, struct qr_w
 
 	if (tx->peer != 0) {
 		return dp_guard_finish_for_peer(core, dp_core_find_peer(core, tx->peer),
-						qr_history_tag(&core->history.own), writer);
+						qr_history_tag(&core->cluster.history.own), writer);
 	}
 	QR_ASSERT(!writer->failed);
 	header = next_header(core, 0);
@@ -178,7 +179,7 @@ size_t dp_guard_finish(struct dp_core *core, const struct dp_tx *tx, struct qr_w
 
 		return channel != NULL ? encrypt_for_client(channel, &header, writer) : 0;
 	}
-	if (core->guard.security.policy.mode == SEAL_MODE_REQUIRED)
+	if (core->edge.guard.security.policy.mode == SEAL_MODE_REQUIRED)
 		return 0;
 	return wire_finish(writer, &header);
 }

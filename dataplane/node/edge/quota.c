@@ -17,9 +17,9 @@ static struct qr_quota quota_of(struct dp_core *core, const struct dp_address *c
 				enum qr_traffic traffic)
 {
 	const struct dp_caller *caller =
-		core->guard.has_quotas ? dp_callers_find(core, client) : NULL;
+		core->edge.guard.has_quotas ? dp_callers_find(core, client) : NULL;
 
-	if (caller == NULL || core->guard.security.limiter == NULL)
+	if (caller == NULL || core->edge.guard.security.limiter == NULL)
 		return (struct qr_quota){0};
 	return qr_quota_of(caller->subject, traffic, caller->guest.ticket.rates[traffic]);
 }
@@ -27,7 +27,7 @@ static struct qr_quota quota_of(struct dp_core *core, const struct dp_address *c
 uint32_t dp_quota_retry_us(struct dp_core *core, const struct dp_address *client,
 			   enum qr_traffic traffic)
 {
-	qr_ns wait_ns = qr_limiter_wait(core->guard.security.limiter,
+	qr_ns wait_ns = qr_limiter_wait(core->edge.guard.security.limiter,
 					quota_of(core, client, traffic), core->now_ns);
 	uint32_t wait_us;
 
@@ -42,8 +42,8 @@ uint32_t dp_quota_retry_us(struct dp_core *core, const struct dp_address *client
 void dp_quota_charge(struct dp_core *core, const struct dp_address *client, enum qr_traffic traffic,
 		     uint32_t size_bytes)
 {
-	qr_limiter_charge(core->guard.security.limiter, quota_of(core, client, traffic), size_bytes,
-			  core->now_ns);
+	qr_limiter_charge(core->edge.guard.security.limiter, quota_of(core, client, traffic),
+			  size_bytes, core->now_ns);
 }
 
 uint32_t dp_quota_portion(struct dp_core *core, const struct dp_address *client,
@@ -53,7 +53,7 @@ uint32_t dp_quota_portion(struct dp_core *core, const struct dp_address *client,
 	qr_ns recent_ns = core->now_ns - qr_earlier(core->now_ns, QR_LIMITER_CREDIT_NS / 2);
 
 	/* A client that uses up its rate needs less in flight, and must resend what is refused. */
-	if (qr_limiter_wait(core->guard.security.limiter, quota, recent_ns) != 0)
+	if (qr_limiter_wait(core->edge.guard.security.limiter, quota, recent_ns) != 0)
 		quota.rate = quota.rate / 8 + 1;
 	return (uint32_t)qr_quota_portion(quota, wanted_bytes);
 }

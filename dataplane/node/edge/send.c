@@ -5,9 +5,9 @@ struct dp_tx *dp_send_begin(struct dp_core *core, struct qr_writer *writer)
 {
 	struct dp_tx *tx;
 
-	if (core->tx_used == core->tx_max)
+	if (core->edge.tx_used == core->edge.tx_max)
 		return NULL;
-	tx = &core->tx[core->tx_used];
+	tx = &core->edge.tx[core->edge.tx_used];
 	tx->peer = 0;
 	*writer = qr_writer_over(tx->data, tx->capacity_bytes);
 	wire_begin(writer);
@@ -61,7 +61,7 @@ void dp_send_raw(struct dp_core *core, struct dp_tx *tx, size_t size_bytes)
 	tx->peer_core = core->config.core;
 	core->stats.tx_datagrams++;
 	core->stats.tx_bytes += size_bytes;
-	core->tx_used++;
+	core->edge.tx_used++;
 }
 
 void dp_send_finish(struct dp_core *core, struct dp_tx *tx, struct qr_writer *writer)

@@ -80,7 +80,7 @@ static void record_quorum_latency(struct dp_core *core, struct dp_group *group, 
 		return;
 	group->leader.quorum_ns = core->now_ns - closed_ns;
 	if (dp_append_awaits_disk(group))
-		dp_cadence_committed(&core->cadence, closed_ns, core->now_ns);
+		dp_cadence_committed(&core->leaders.cadence, closed_ns, core->now_ns);
 	qr_histogram_record(&core->stats.stages[WIRE_STAGE_QUORUM], core->now_ns - closed_ns);
 	DP_PROBE_QUORUM(group->config.group, index, core->now_ns - closed_ns);
 }
@@ -104,10 +104,10 @@ void dp_apply_committed(struct dp_core *core, struct dp_group *group, qr_index c
 	if (dp_partition_is_closed(group->partition))
 		dp_read_end(core, group); /* waiting readers ask again, and learn of the deletion */
 	if (group->has_held_read)
-		core->slots_due_ns = 0;
+		core->clients.slots_due_ns = 0;
 	group->has_held_read = false;
 	if (group->parked_count != 0)
-		core->parked.look_at_ns = 0;
+		core->clients.parked.look_at_ns = 0;
 	if (group->partition->committed_end != end_before ||
 	    dp_readable_end(group, false) != visible_before)
 		dp_wait_committed(core, group);

@@ -22,13 +22,13 @@ _Static_assert(PUBLISH_NS < READING_NS, "a core that keeps reading keeps its sha
 
 static void renew(struct dp_core *core, qr_ns *until_ns, qr_ns duration_ns)
 {
-	const struct dp_disk_use *own = &core->disk_use;
+	const struct dp_disk_use *own = &core->shared.disk_use;
 	struct dp_disk_use *shared = core->config.disk_uses;
 
 	if (*until_ns + PUBLISH_NS > core->now_ns + duration_ns)
 		return;
 	*until_ns = core->now_ns + duration_ns;
-	core->disk_use.append_blocks = core->backlog / DP_BACKLOG_TURNS;
+	core->shared.disk_use.append_blocks = core->shared.backlog / DP_BACKLOG_TURNS;
 	if (shared == NULL)
 		return;
 	shared += core->config.core;
@@ -39,7 +39,7 @@ static void renew(struct dp_core *core, qr_ns *until_ns, qr_ns duration_ns)
 
 void dp_budget_note_appends(struct dp_core *core)
 {
-	renew(core, &core->disk_use.appending_until_ns, APPENDING_NS);
+	renew(core, &core->shared.disk_use.appending_until_ns, APPENDING_NS);
 }
 
 /** Claim this core's share of the budget. Returns its blocks. */
@@ -52,9 +52,9 @@ static uint32_t claim_share(struct dp_core *core)
 	bool has_appends = false;
 	uint64_t blocks;
 
-	renew(core, &core->disk_use.reading_until_ns, READING_NS);
+	renew(core, &core->shared.disk_use.reading_until_ns, READING_NS);
 	for (uint32_t c = 0; c < count; c++) {
-		const struct dp_disk_use *use = uses != NULL ? &uses[c] : &core->disk_use;
+		const struct dp_disk_use *use = uses != NULL ? &uses[c] : &core->shared.disk_use;
 
 		reading_cores +=
 			core->now_ns < __atomic_load_n(&use->reading_until_ns, __ATOMIC_RELAXED);
@@ -86,8 +86,8 @@ static uint32_t count_room(struct dp_core *core)
 /** Each reader's own state lies beside its buffer, so asking the readers misses the caches. */
 static bool has_reader_in_use(const struct dp_core *core)
 {
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		if (core->readers[r].busy || core->readers[r].has_entry)
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		if (core->shared.readers[r].busy || core->shared.readers[r].has_entry)
 			return true;
 	}
 	return false;
@@ -95,19 +95,19 @@ static bool has_reader_in_use(const struct dp_core *core)
 
 unsigned dp_budget_poll_readers(struct dp_core *core, struct store_op *ops, unsigned max)
 {
-	uint32_t first = core->reader_cursor;
+	uint32_t first = core->shared.reader_cursor;
 	uint32_t inflight = 0;
 	uint32_t room = 0;
 	unsigned count = 0;
 
-	core->has_used_readers = core->has_used_readers && has_reader_in_use(core);
-	if (!core->has_used_readers)
+	core->shared.has_used_readers = core->shared.has_used_readers && has_reader_in_use(core);
+	if (!core->shared.has_used_readers)
 		return 0;
-	for (uint32_t r = 0; r < core->reader_count; r++)
-		inflight += store_reader_inflight(core->readers[r].reader);
-	for (uint32_t n = 0; n < core->reader_count && count < max; n++) {
-		uint32_t r = (first + n) % core->reader_count;
-		struct store_reader *reader = core->readers[r].reader;
+	for (uint32_t r = 0; r < core->shared.reader_count; r++)
+		inflight += store_reader_inflight(core->shared.readers[r].reader);
+	for (uint32_t n = 0; n < core->shared.reader_count && count < max; n++) {
+		uint32_t r = (first + n) % core->shared.reader_count;
+		struct store_reader *reader = core->shared.readers[r].reader;
 		unsigned taken;
 
 		if (store_reader_wanted(reader) == 0)
@@ -121,9 +121,9 @@ unsigned dp_budget_poll_readers(struct dp_core *core, struct store_op *ops, unsi
 		taken = store_reader_poll(reader, &ops[count]);
 		inflight += store_reader_inflight(reader);
 		QR_ASSERT(inflight <= room);
-		core->readers[r].group->inflight += taken;
+		core->shared.readers[r].group->inflight += taken;
 		count += taken;
-		core->reader_cursor = (r + 1) % core->reader_count;
+		core->shared.reader_cursor = (r + 1) % core->shared.reader_count;
 	}
 	return count;
 }

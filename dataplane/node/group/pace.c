@@ -21,19 +21,19 @@
 static uint32_t queue_permits(const struct dp_core *core)
 {
 	return (uint32_t)qr_earlier(core->config.crowded_groups, DP_PERMITS_MAX / 2) -
-	       core->pace.withheld;
+	       core->shared.pace.withheld;
 }
 
 static void grant(struct dp_core *core, struct dp_group *group)
 {
 	qr_ns span_ns = qr_later(2 * core->config.election_timeout_ns, PERMIT_MIN_NS);
 
-	QR_ASSERT(core->pace.count < DP_PERMITS_MAX);
+	QR_ASSERT(core->shared.pace.count < DP_PERMITS_MAX);
 	/* A peer that merely stalls must not find thousands of groups awake. */
 	if (!dp_rest_hears_quorum(core, group) &&
-	    core->now_ns >= core->pace.checked_ns + FUTILE_PART * span_ns)
+	    core->now_ns >= core->shared.pace.checked_ns + FUTILE_PART * span_ns)
 		span_ns /= FUTILE_PART;
-	core->pace.permits[core->pace.count++] =
+	core->shared.pace.permits[core->shared.pace.count++] =
 		(struct dp_permit){group, core->now_ns, core->now_ns + span_ns};
 	group->has_permit = true;
 	group->permit_term = group->status->term;
@@ -42,16 +42,16 @@ static void grant(struct dp_core *core, struct dp_group *group)
 /** Nodes begin at different positions, so that they rarely compete for the same group. */
 static void enqueue(struct dp_core *core, uint32_t position)
 {
-	if (!core->pace.has_queue)
-		core->pace.cursor = core->random % core->group_count;
-	core->pace.has_queue = true;
+	if (!core->shared.pace.has_queue)
+		core->shared.pace.cursor = core->random % core->group_count;
+	core->shared.pace.has_queue = true;
 	dp_mark(core, position, DP_MARK_QUEUED);
 }
 
 bool dp_pace_admit(struct dp_core *core, struct dp_group *group)
 {
 	const struct qr_replica_status *status = group->status;
-	const struct dp_pace *pace = &core->pace;
+	const struct dp_pace *pace = &core->shared.pace;
 
 	if (!dp_core_is_crowded(core) || group->config.group == WIRE_CONTROL_GROUP)
 		return true;
@@ -75,8 +75,8 @@ static void queue_resting(struct dp_core *core)
 {
 	struct dp_group *control = dp_core_find_group(core, WIRE_CONTROL_GROUP);
 
-	core->pace.checks_rests = false;
-	core->pace.checked_ns = core->now_ns;
+	core->shared.pace.checks_rests = false;
+	core->shared.pace.checked_ns = core->now_ns;
 	DP_FOR_MARKED(core, g, DP_MARK_RESTS)
 	{
 		enqueue(core, g);
@@ -113,7 +113,7 @@ qr_ns dp_pace_deadline(const struct dp_core *core, const struct dp_group *group)
 
 static void serve_next(struct dp_core *core)
 {
-	struct dp_pace *pace = &core->pace;
+	struct dp_pace *pace = &core->shared.pace;
 	uint32_t position = dp_next_marked(core, pace->cursor, DP_MARK_QUEUED);
 	struct dp_group *group;
 
@@ -144,11 +144,12 @@ static bool review(struct dp_core *core, const struct dp_permit *permit)
 	struct dp_group *group = permit->group;
 
 	if (group->rests || group->committed_ns > permit->since_ns) {
-		core->pace.withheld -= core->pace.withheld != 0;
+		core->shared.pace.withheld -= core->shared.pace.withheld != 0;
 	} else if (core->now_ns < permit->until_ns) {
 		return false;
 	} else if (group->status->term > group->permit_term) {
-		core->pace.withheld += (queue_permits(core) + BACKOFF_PART / 2) / BACKOFF_PART;
+		core->shared.pace.withheld +=
+			(queue_permits(core) + BACKOFF_PART / 2) / BACKOFF_PART;
 	}
 	group->has_permit = false;
 	return true;
@@ -156,7 +157,7 @@ static bool review(struct dp_core *core, const struct dp_permit *permit)
 
 void dp_pace_turn(struct dp_core *core)
 {
-	struct dp_pace *pace = &core->pace;
+	struct dp_pace *pace = &core->shared.pace;
 
 	if (pace->checks_rests)
 		queue_resting(core);

@@ -38,14 +38,14 @@ bool dp_pack_holds_back(const struct dp_core *core, const struct dp_group *group
 {
 	return group->packing.goal != 0 &&
 	       store_log_tail(group->log) > group->packing.goal + STORE_SPAN_BLOCKS &&
-	       core->now_ns > core->pack.first->packing.at_ns + core->config.pack_delay_ns &&
+	       core->now_ns > core->shared.pack.first->packing.at_ns + core->config.pack_delay_ns &&
 	       is_filling(core, group) && is_dispensable(core, group);
 }
 
 void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 {
 	const struct store_slot *slot = store_log_slot(group->log);
-	struct dp_pack *pack = &core->pack;
+	struct dp_pack *pack = &core->shared.pack;
 
 	store_pack_enable(group->log,
 			  core->config.pack_delay_ns != 0 && !pack->packer.cannot_punch);
@@ -75,13 +75,13 @@ void dp_pack_offer(struct dp_core *core, struct dp_group *group)
 
 void dp_pack_release_reader(struct dp_core *core, const struct dp_group *group)
 {
-	if (core->pack.first == group)
-		dp_reader_release(&core->pack.reader);
+	if (core->shared.pack.first == group)
+		dp_reader_release(&core->shared.pack.reader);
 }
 
 void dp_pack_forget(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_pack *pack = &core->pack;
+	struct dp_pack *pack = &core->shared.pack;
 	struct dp_group **link = &pack->first;
 	struct dp_group *previous = NULL;
 
@@ -101,10 +101,10 @@ void dp_pack_forget(struct dp_core *core, struct dp_group *group)
 /** Returns false if no reader is free. The last free one is left to others. */
 static bool begin_reading(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_pack *pack = &core->pack;
+	struct dp_pack *pack = &core->shared.pack;
 	uint64_t blocks = pack->packer.span.end - pack->packer.next.before.block;
 
-	if (dp_reader_count_free(core) >= 2 && core->repair.group != group)
+	if (dp_reader_count_free(core) >= 2 && core->repairs.repair.group != group)
 		pack->reader = dp_reader_acquire(core, group);
 	if (pack->reader == NULL)
 		return false;
@@ -118,7 +118,7 @@ static bool begin_reading(struct dp_core *core, struct dp_group *group)
 /** Damaged entries are repaired on the way, as for any other reader. */
 static void gather(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_pack *pack = &core->pack;
+	struct dp_pack *pack = &core->shared.pack;
 	enum qr_error error = pack->reader != NULL || begin_reading(core, group) ? QR_OK : QR_BUSY;
 
 	while (error == QR_OK && pack->packer.phase == STORE_PACK_GATHER) {
@@ -153,8 +153,8 @@ static qr_block reachable_goal(const struct dp_core *core, const struct dp_group
 
 void dp_pack_pump(struct dp_core *core)
 {
-	struct store_packer *packer = &core->pack.packer;
-	struct dp_group *group = core->pack.first;
+	struct store_packer *packer = &core->shared.pack.packer;
+	struct dp_group *group = core->shared.pack.first;
 
 	if (group == NULL || packer->inflight || core->now_ns < group->packing.at_ns)
 		return;
@@ -172,7 +172,7 @@ void dp_pack_pump(struct dp_core *core)
 
 qr_ns dp_pack_deadline(const struct dp_core *core)
 {
-	const struct dp_pack *pack = &core->pack;
+	const struct dp_pack *pack = &core->shared.pack;
 	bool awaits_disk = pack->reader != NULL || pack->packer.phase > STORE_PACK_GATHER;
 
 	return pack->first == NULL || awaits_disk ? UINT64_MAX : pack->first->packing.at_ns;

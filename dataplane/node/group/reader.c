@@ -20,28 +20,28 @@ void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
 			readers[r].reader = reader;
 	}
 	if (core != NULL) {
-		core->readers = readers;
-		core->reader_count = config->readers;
+		core->shared.readers = readers;
+		core->shared.reader_count = config->readers;
 	}
 }
 
 uint64_t dp_reader_tag(const struct dp_core *core, const struct dp_cold_reader *reader)
 {
-	return (uint64_t)(reader - core->readers);
+	return (uint64_t)(reader - core->shared.readers);
 }
 
 bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_cold_reader **ret_reader)
 {
 	if ((tag & STORE_TAG_LOG) != 0)
 		return false;
-	QR_ASSERT(tag < core->reader_count);
-	*ret_reader = &core->readers[tag];
+	QR_ASSERT(tag < core->shared.reader_count);
+	*ret_reader = &core->shared.readers[tag];
 	return true;
 }
 
 static void take(struct dp_core *core, struct dp_cold_reader *reader)
 {
-	reader->busy = core->has_used_readers = true;
+	reader->busy = core->shared.has_used_readers = true;
 	reader->used_turn = core->turn;
 	reader->used_ns = core->now_ns;
 }
@@ -51,8 +51,8 @@ static struct dp_cold_reader *oldest_free(struct dp_core *core)
 {
 	struct dp_cold_reader *oldest = NULL;
 
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		struct dp_cold_reader *reader = &core->readers[r];
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		struct dp_cold_reader *reader = &core->shared.readers[r];
 
 		if (!reader->busy && (oldest == NULL || reader->used_turn < oldest->used_turn))
 			oldest = reader;
@@ -79,8 +79,8 @@ struct dp_cold_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *
 struct dp_cold_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group,
 					    qr_index index)
 {
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		struct dp_cold_reader *reader = &core->readers[r];
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		struct dp_cold_reader *reader = &core->shared.readers[r];
 
 		if (!reader->busy && reader->group == group && reader->has_entry &&
 		    reader->location.index == index) {
@@ -109,7 +109,7 @@ void dp_reader_end_load(struct dp_core *core, struct dp_cold_reader *reader)
 	QR_ASSERT(reader->load.is_running);
 	reader->load.is_running = reader->has_entry = false;
 	reader->used_turn = 0; /* The reader keeps no position, so it is the first to be reused. */
-	core->load_count--;
+	core->clients.load_count--;
 	dp_reader_release(&reader);
 }
 
@@ -117,22 +117,23 @@ static void forget_cached(struct dp_core *core, struct dp_group *group)
 {
 	group->cached = (struct dp_cached_log){0};
 	for (uint32_t s = 0; s < DP_READS_MAX; s++) {
-		if (core->spilled[s].group == group)
-			core->spilled[s].group = NULL;
-		if (core->reads[s].group == group)
-			core->reads[s].bookmark = (struct dp_bookmark){0};
+		if (core->clients.spilled[s].group == group)
+			core->clients.spilled[s].group = NULL;
+		if (core->clients.reads[s].group == group)
+			core->clients.reads[s].bookmark = (struct dp_bookmark){0};
 	}
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		if (core->readers[r].group == group && core->readers[r].load.is_running)
-			dp_reader_end_load(core, &core->readers[r]);
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		if (core->shared.readers[r].group == group &&
+		    core->shared.readers[r].load.is_running)
+			dp_reader_end_load(core, &core->shared.readers[r]);
 	}
 }
 
 void dp_reader_cut(struct dp_core *core, struct dp_group *group, qr_index to)
 {
 	forget_cached(core, group);
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		struct dp_cold_reader *reader = &core->readers[r];
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		struct dp_cold_reader *reader = &core->shared.readers[r];
 
 		if (reader->group != group || !reader->has_entry || reader->location.index <= to)
 			continue;
@@ -145,8 +146,8 @@ void dp_reader_cut(struct dp_core *core, struct dp_group *group, qr_index to)
 void dp_reader_forget(struct dp_core *core, struct dp_group *group)
 {
 	forget_cached(core, group);
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		struct dp_cold_reader *reader = &core->readers[r];
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		struct dp_cold_reader *reader = &core->shared.readers[r];
 
 		if (reader->group != group || reader->busy)
 			continue;
@@ -204,8 +205,8 @@ uint32_t dp_reader_count_free(const struct dp_core *core)
 {
 	uint32_t count = 0;
 
-	for (uint32_t r = 0; r < core->reader_count; r++)
-		count += !core->readers[r].busy;
+	for (uint32_t r = 0; r < core->shared.reader_count; r++)
+		count += !core->shared.readers[r].busy;
 	return count;
 }
 
@@ -233,8 +234,8 @@ struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct 
 	struct dp_cold_reader *reader;
 
 	/* All entries of a spilled record have the same offset, which then says too little. */
-	for (uint32_t r = 0; r < core->reader_count && read->spilled.count == 0; r++) {
-		reader = &core->readers[r];
+	for (uint32_t r = 0; r < core->shared.reader_count && read->spilled.count == 0; r++) {
+		reader = &core->shared.readers[r];
 		if (!reader->busy && is_at_offset(reader, read->group, read->next)) {
 			take(core, reader);
 			return reader;

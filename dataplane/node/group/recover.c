@@ -18,9 +18,9 @@
 static void set_awaits_repair(struct dp_core *core, struct dp_group *group, bool awaits_repair)
 {
 	if (awaits_repair && !group->awaits_repair) {
-		core->awaiting_repair++;
+		core->repairs.awaiting_repair++;
 	} else if (!awaits_repair && group->awaits_repair) {
-		core->awaiting_repair--;
+		core->repairs.awaiting_repair--;
 	}
 	group->awaits_repair = awaits_repair;
 	group->loss.asked = group->loss.asked && awaits_repair;
@@ -172,7 +172,7 @@ static void repair_missing_entry(struct dp_core *core, struct dp_group *group)
 	set_awaits_repair(core, group, true);
 	dp_group_note_committed(group, settled->index, settled->term);
 	dp_group_set_deadline(core, group, UINT64_MAX);
-	if (dp_damage_is_repairing(core, group) || core->install.group == group)
+	if (dp_damage_is_repairing(core, group) || core->repairs.install.group == group)
 		return;
 	if (group->loss.unfit && missing.before.index < settled->index) {
 		/* The entries before the missing one are not the committed ones. */
@@ -192,7 +192,7 @@ static void repair_missing_entry(struct dp_core *core, struct dp_group *group)
 void dp_group_begin_recovery(struct dp_core *core, struct dp_group *group)
 {
 	const struct store_extent *found = &group->segments;
-	struct store_snapshot_buffer buffer = core->snapshot_buffer;
+	struct store_snapshot_buffer buffer = core->shared.snapshot_buffer;
 	size_t window_bytes =
 		qr_earlier(store_log_window(group->log).size_bytes, buffer.size_bytes);
 	bool fits = found->unused_snapshots == STORE_SNAPSHOTS ||

@@ -60,9 +60,9 @@ static bool rests_under(const struct dp_group *group, qr_node leader)
 static void add_share(struct dp_core *core, const struct dp_rest_share *share, uint64_t number)
 {
 	for (qr_nodes led = share->led; led != 0;)
-		core->rest_sums[qr_nodes_take(&led)].led += number;
+		core->shared.rest_sums[qr_nodes_take(&led)].led += number;
 	if (share->followed != 0)
-		core->rest_sums[share->followed].followed += number;
+		core->shared.rest_sums[share->followed].followed += number;
 }
 
 /** Call after each change of group->rests or group->resting. */
@@ -193,20 +193,21 @@ static void sweep(struct dp_core *core)
 {
 	uint64_t budget = SWEEP_WAKE_COST * core->config.heartbeat_interval_ns / SWEEP_WAKE_NS;
 
-	if (core->now_ns < core->sweep_until_ns && !core->groups[core->sweep_woken].rests)
+	if (core->now_ns < core->shared.sweep_until_ns &&
+	    !core->groups[core->shared.sweep_woken].rests)
 		return;
-	core->sweep_until_ns = 0;
-	for (uint64_t cost = 0; cost <= budget && core->sweep_left != 0; cost++) {
-		struct dp_group *group = &core->groups[core->sweep_position];
+	core->shared.sweep_until_ns = 0;
+	for (uint64_t cost = 0; cost <= budget && core->shared.sweep_left != 0; cost++) {
+		struct dp_group *group = &core->groups[core->shared.sweep_position];
 
-		core->sweep_position = (core->sweep_position + 1) % core->group_count;
-		core->sweep_left--;
+		core->shared.sweep_position = (core->shared.sweep_position + 1) % core->group_count;
+		core->shared.sweep_left--;
 		if (group->rests && may_have_awake_member(core, group)) {
 			core->stats.rests_broken++;
 			dp_rest_wake(core, group);
 			cost += SWEEP_WAKE_COST;
-			core->sweep_woken = (uint32_t)(group - core->groups);
-			core->sweep_until_ns =
+			core->shared.sweep_woken = (uint32_t)(group - core->groups);
+			core->shared.sweep_until_ns =
 				core->now_ns +
 				SWEEP_HEARTBEATS * core->config.heartbeat_interval_ns;
 		}
@@ -216,8 +217,8 @@ static void sweep(struct dp_core *core)
 static void wake_all(struct dp_core *core, const struct dp_peer *peer)
 {
 	if (dp_core_is_crowded(core)) {
-		core->sweep_left = core->group_count;
-		core->pace.checks_rests = true;
+		core->shared.sweep_left = core->group_count;
+		core->shared.pace.checks_rests = true;
 		return;
 	}
 	for (uint32_t g = 0; g < core->group_count; g++) {
@@ -363,7 +364,7 @@ void dp_rest_tell(struct dp_core *core, struct dp_peer *peer)
 	if (tx == NULL)
 		return;
 	if (!is_missed)
-		watch = core->rest_sums[peer->config.node];
+		watch = core->shared.rest_sums[peer->config.node];
 	watch.times = dp_delays_tell(core, peer);
 	wire_put_watch(&writer, &watch);
 	dp_send_finish(core, tx, &writer);
@@ -372,11 +373,12 @@ void dp_rest_tell(struct dp_core *core, struct dp_peer *peer)
 
 void dp_rest_turn(struct dp_core *core)
 {
-	if (core->now_ns < core->rest_at_ns)
+	if (core->now_ns < core->shared.rest_at_ns)
 		return;
-	dp_delays_round(core, core->rest_at_ns != 0 ? core->now_ns - core->rest_at_ns : 0);
+	dp_delays_round(core,
+			core->shared.rest_at_ns != 0 ? core->now_ns - core->shared.rest_at_ns : 0);
 	dp_lanes_share(core);
-	core->rest_at_ns = core->now_ns + core->config.heartbeat_interval_ns;
+	core->shared.rest_at_ns = core->now_ns + core->config.heartbeat_interval_ns;
 	sweep(core);
 	dp_contact_turn(core);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
@@ -386,7 +388,7 @@ void dp_rest_turn(struct dp_core *core)
 		if (peer->config.node == 0)
 			continue;
 		if (was_silent && !is_silent(core, peer))
-			core->sweep_left = core->group_count;
+			core->shared.sweep_left = core->group_count;
 		peer->is_silent = is_silent(core, peer);
 		if (peer->is_silent && !was_silent)
 			wake_all(core, peer);
@@ -413,7 +415,7 @@ static void count_difference(const struct dp_core *core, struct dp_peer *peer, u
 {
 	if (!dp_core_is_crowded(core)) {
 		peer->differences += CHANGING_PART;
-	} else if (core->sweep_left == 0) {
+	} else if (core->shared.sweep_left == 0) {
 		peer->differences += difference == peer->difference ? CHANGING_PART : 1;
 	}
 	peer->difference = difference;
@@ -421,7 +423,7 @@ static void count_difference(const struct dp_core *core, struct dp_peer *peer, u
 
 bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr_reader *messages)
 {
-	const struct wire_watch *own = &core->rest_sums[peer->config.node];
+	const struct wire_watch *own = &core->shared.rest_sums[peer->config.node];
 	struct wire_watch watch;
 	enum qr_error error = wire_get_watch(messages, &watch);
 
@@ -432,8 +434,8 @@ bool dp_rest_receive(struct dp_core *core, struct dp_peer *peer, const struct qr
 		return true;
 	}
 	/* Align the nodes' WATCH timers, so that an idle node wakes once for all its peers. */
-	if (core->rest_at_ns < core->now_ns + core->config.heartbeat_interval_ns / 2)
-		core->rest_at_ns = qr_earlier(core->rest_at_ns, core->now_ns);
+	if (core->shared.rest_at_ns < core->now_ns + core->config.heartbeat_interval_ns / 2)
+		core->shared.rest_at_ns = qr_earlier(core->shared.rest_at_ns, core->now_ns);
 	dp_delays_hear(core, peer, &watch.times);
 	peer->watches = true;
 	peer->misses_us = watch.led == WIRE_WATCH_REPORT;

@@ -42,7 +42,7 @@ bool dp_core_shrink(struct dp_core *core, struct qr_span ret_unused[DP_UNUSED_SP
 
 	memset(ret_unused, 0, DP_UNUSED_SPANS * sizeof(*ret_unused));
 	if (position == core->group_count) {
-		ret_unused[0] = dp_parts_shrink(&core->large_parts, core->now_ns);
+		ret_unused[0] = dp_parts_shrink(&core->clients.large_parts, core->now_ns);
 		return ret_unused[0].size_bytes != 0;
 	}
 	*group->marks &= (uint8_t)~DP_MARK_SHRINKS;

@@ -29,37 +29,37 @@ void dp_snapshot_create(struct dp_core *core, struct qr_arena *arena,
 	uint8_t *data = qr_arena_take(arena, size_bytes, QR_BLOCK_BYTES);
 
 	if (core != NULL)
-		core->snapshot_buffer = (struct store_snapshot_buffer){data, size_bytes};
+		core->shared.snapshot_buffer = (struct store_snapshot_buffer){data, size_bytes};
 }
 
 /* ---- the shared buffer ---- */
 
 bool dp_snapshot_claim(struct dp_core *core, struct dp_group *group)
 {
-	const struct dp_group *user = core->snapshot_user;
+	const struct dp_group *user = core->shared.snapshot_user;
 
-	if (core->install.group != NULL)
+	if (core->repairs.install.group != NULL)
 		return false;
 	/* A recovering group releases the buffer itself. A running group holds it until the store
 	 * has written the snapshot, and a closing group until nothing is in flight. */
 	if (user != NULL && (user->phase == DP_PHASE_RECOVERING ||
 			     user->phase == DP_PHASE_CLOSING || store_snapshot_is_busy(user->log)))
 		return false;
-	core->snapshot_user = group;
+	core->shared.snapshot_user = group;
 	return true;
 }
 
 void dp_snapshot_release(struct dp_core *core, struct dp_group *group)
 {
-	if (core->snapshot_user == group)
-		core->snapshot_user = NULL;
+	if (core->shared.snapshot_user == group)
+		core->shared.snapshot_user = NULL;
 }
 
 /* ---- saving ---- */
 
 static void take(struct dp_core *core, struct dp_group *group)
 {
-	struct store_snapshot_buffer buffer = core->snapshot_buffer;
+	struct store_snapshot_buffer buffer = core->shared.snapshot_buffer;
 	struct qr_guarded_clock clock;
 	struct qr_writer writer;
 

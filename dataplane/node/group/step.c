@@ -33,7 +33,7 @@ static void cut_suffix(struct dp_core *core, struct dp_group *group, qr_index to
 
 static void role_changed(struct dp_core *core, struct dp_group *group)
 {
-	core->role_changes++;
+	core->reports.role_changes++;
 	dp_delays_apply(core, group);
 	if (group->status->source != group->follower.stream_from)
 		dp_ack_reset_stream(group); /* one term can bring a supply, and then a leader */
@@ -65,7 +65,7 @@ static void role_changed(struct dp_core *core, struct dp_group *group)
 
 static void apply_effects(struct dp_core *core, struct dp_group *group)
 {
-	struct qr_effects *effects = &core->effects;
+	struct qr_effects *effects = &core->shared.effects;
 
 	if (effects->truncated)
 		cut_suffix(core, group, effects->truncate_to, effects->generation);
@@ -111,9 +111,9 @@ void dp_group_step_at(struct dp_core *core, struct dp_group *group, struct qr_ev
 		      qr_ns now_ns)
 {
 	event->now_ns = now_ns;
-	if (group->delays.round != core->delays.round)
+	if (group->delays.round != core->cluster.delays.round)
 		dp_delays_apply(core, group);
-	qr_replica_step(group->replica, event, &core->effects);
+	qr_replica_step(group->replica, event, &core->shared.effects);
 	apply_effects(core, group);
 	QR_ASSERT(group->status->last == store_log_last(group->log));
 	QR_ASSERT(group->partition->last == group->status->last);
@@ -134,7 +134,7 @@ static void tell_durable(struct dp_core *core, struct dp_group *group,
 		if (closed_ns == 0)
 			continue;
 		qr_histogram_record(&core->stats.stages[WIRE_STAGE_DISK], core->now_ns - closed_ns);
-		dp_peak_sample(&core->delays.disk, core->now_ns - closed_ns);
+		dp_peak_sample(&core->cluster.delays.disk, core->now_ns - closed_ns);
 		DP_PROBE_DISK(group->config.group, i, core->now_ns - closed_ns);
 	}
 	group->durable_told = *durable;
@@ -158,7 +158,7 @@ void dp_group_sync(struct dp_core *core, struct dp_group *group)
 
 		group->state_told = state;
 		if (group->delays.save_began_ns != 0) {
-			dp_peak_sample(&core->delays.disk,
+			dp_peak_sample(&core->cluster.delays.disk,
 				       core->now_ns - group->delays.save_began_ns);
 		}
 		group->delays.save_began_ns = 0;

@@ -27,8 +27,8 @@ static bool store_hangs(const struct dp_core *core, struct dp_group *group)
 	bool starved = group->starved;
 
 	group->starved = false;
-	if (starved && core->inflight != 0 &&
-	    core->now_ns - core->answered_ns >= group->delays.write_ns)
+	if (starved && core->shared.inflight != 0 &&
+	    core->now_ns - core->shared.answered_ns >= group->delays.write_ns)
 		return true;
 	if (owed != group->owed) {
 		group->owed = owed;
@@ -51,7 +51,7 @@ static bool store_is_crowded(const struct dp_core *core, struct dp_group *group)
 		group->queued = queued;
 		group->queued_since_ns = core->now_ns;
 	}
-	return core->now_ns < core->crowded_until_ns &&
+	return core->now_ns < core->shared.crowded_until_ns &&
 	       core->now_ns < group->queued_since_ns + CROWDED_TIMEOUTS * timeout_ns;
 }
 
@@ -97,7 +97,7 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 		return;
 	/* All groups share the turn's random bits, so mix in the group's number. */
 	event.random ^= group->config.group * 2654435761u;
-	if (group->delays.round != core->delays.round)
+	if (group->delays.round != core->cluster.delays.round)
 		dp_delays_apply(core, group);
 	event.store_hangs = store_hangs(core, group);
 	event.store_is_crowded = store_is_crowded(core, group);

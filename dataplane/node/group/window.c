@@ -43,10 +43,10 @@ void dp_windows_create(struct dp_core *core, struct qr_arena *arena,
 			windows[w].memory = memory;
 	}
 	if (core != NULL) {
-		core->windows = windows;
-		core->window_count = count;
-		TAILQ_INIT(&core->window_queue.leaders);
-		TAILQ_INIT(&core->window_queue.others);
+		core->shared.windows = windows;
+		core->shared.window_count = count;
+		TAILQ_INIT(&core->shared.window_queue.leaders);
+		TAILQ_INIT(&core->shared.window_queue.others);
 	}
 }
 
@@ -93,15 +93,15 @@ static uint32_t count_awaiting_quorum(const struct dp_core *core)
 {
 	uint32_t count = 0;
 
-	for (uint32_t w = 0; w < core->window_count; w++)
-		count += awaits_quorum(core, &core->windows[w]);
+	for (uint32_t w = 0; w < core->shared.window_count; w++)
+		count += awaits_quorum(core, &core->shared.windows[w]);
 	return count;
 }
 
 /** True if `awaiting` windows that await a quorum are so many that leaders get no more. */
 static bool reaches_leader_cap(const struct dp_core *core, uint32_t awaiting)
 {
-	return 2 * awaiting >= core->window_count;
+	return 2 * awaiting >= core->shared.window_count;
 }
 
 /** What the holder loses with this window; lower is better. UINT32_MAX: it cannot be taken. */
@@ -124,12 +124,12 @@ static struct dp_window *find_window(const struct dp_core *core, const struct dp
 {
 	uint32_t leaders = count_awaiting_quorum(core);
 	bool is_capped = dp_group_is_leader(group) && reaches_leader_cap(core, leaders);
-	bool spares_leaders = is_capped || leaders < core->window_count;
+	bool spares_leaders = is_capped || leaders < core->shared.window_count;
 	struct dp_window *found = NULL;
 	uint32_t least = UINT32_MAX;
 
-	for (uint32_t w = 0; w < core->window_count; w++) {
-		struct dp_window *window = &core->windows[w];
+	for (uint32_t w = 0; w < core->shared.window_count; w++) {
+		struct dp_window *window = &core->shared.windows[w];
 		uint32_t cost;
 
 		if ((spares_leaders && awaits_quorum(core, window)) ||
@@ -150,8 +150,8 @@ static struct dp_window *oldest_loan(const struct dp_core *core, bool of_leaders
 {
 	struct dp_window *found = NULL;
 
-	for (uint32_t w = 0; w < core->window_count; w++) {
-		struct dp_window *window = &core->windows[w];
+	for (uint32_t w = 0; w < core->shared.window_count; w++) {
+		struct dp_window *window = &core->shared.windows[w];
 
 		if (window->group != NULL && (!of_leaders || awaits_quorum(core, window)) &&
 		    (found == NULL || window->lent_ns < found->lent_ns))
@@ -169,7 +169,8 @@ static bool is_queue_empty(const struct dp_window_queue *queue)
 
 static struct dp_window_waiters *waiters_for(struct dp_core *core, const struct dp_group *group)
 {
-	return dp_group_is_leader(group) ? &core->window_queue.leaders : &core->window_queue.others;
+	return dp_group_is_leader(group) ? &core->shared.window_queue.leaders
+					 : &core->shared.window_queue.others;
 }
 
 static void join_queue(struct dp_core *core, struct dp_group *group)
@@ -187,8 +188,8 @@ static void leave_queue(struct dp_core *core, struct dp_group *group)
 		return;
 	TAILQ_REMOVE(group->window_waiters, group, window_link);
 	group->window_waiters = NULL;
-	if (is_queue_empty(&core->window_queue))
-		core->window_queue.draining = NULL;
+	if (is_queue_empty(&core->shared.window_queue))
+		core->shared.window_queue.draining = NULL;
 }
 
 /** Groups that have stopped asking, or have changed their role, lose their place. */
@@ -233,8 +234,8 @@ void dp_window_release(struct dp_core *core, struct dp_group *group)
 	leave_queue(core, group);
 	if (window == NULL)
 		return;
-	if (core->window_queue.draining == window)
-		core->window_queue.draining = NULL;
+	if (core->shared.window_queue.draining == window)
+		core->shared.window_queue.draining = NULL;
 	(void)store_window_take(group->log);
 	drop_partial_entries(group);
 	window->group = NULL;
@@ -276,7 +277,7 @@ bool dp_window_has_room(const struct dp_core *core, const struct dp_group *group
 
 bool dp_window_claim(struct dp_core *core, struct dp_group *group, qr_block end)
 {
-	struct dp_window_queue *queue = &core->window_queue;
+	struct dp_window_queue *queue = &core->shared.window_queue;
 	struct dp_window *window = group->window;
 
 	if (window == NULL) {
@@ -300,8 +301,8 @@ bool dp_window_claim(struct dp_core *core, struct dp_group *group, qr_block end)
 
 struct qr_span dp_core_take_idle(struct dp_core *core)
 {
-	for (uint32_t w = 0; w < core->window_count; w++) {
-		struct dp_window *window = &core->windows[w];
+	for (uint32_t w = 0; w < core->shared.window_count; w++) {
+		struct dp_window *window = &core->shared.windows[w];
 
 		if (!window->is_filled || core->now_ns - window->used_ns < IDLE_NS ||
 		    eviction_cost(core, window) == UINT32_MAX)
@@ -330,7 +331,7 @@ static bool lend_to_waiter(struct dp_core *core, struct dp_group *group)
 
 void dp_windows_turn(struct dp_core *core)
 {
-	struct dp_window_queue *queue = &core->window_queue;
+	struct dp_window_queue *queue = &core->shared.window_queue;
 	struct dp_group *leader = first_waiter(core, &queue->leaders);
 	struct dp_group *other = first_waiter(core, &queue->others);
 	struct dp_window *draining = queue->draining;

@@ -91,8 +91,8 @@ static uint64_t next_append_time(const struct dp_core *core, struct dp_group *gr
 
 bool dp_core_is_paced(const struct dp_core *core)
 {
-	return core->cadence.gap_ns != 0 && core->cadence.waits_left != 0 &&
-	       core->now_ns - core->cadence.round_ns <= 2 * DP_GAP_MAX_NS;
+	return core->leaders.cadence.gap_ns != 0 && core->leaders.cadence.waits_left != 0 &&
+	       core->now_ns - core->leaders.cadence.round_ns <= 2 * DP_GAP_MAX_NS;
 }
 
 void dp_append_propose(struct dp_core *core, struct dp_group *group)
@@ -111,7 +111,7 @@ void dp_append_propose(struct dp_core *core, struct dp_group *group)
 	group->closed_ns[entry.index % DP_TIMES] = core->now_ns;
 	if (dp_append_awaits_disk(group)) {
 		core->stats.entries_paced += dp_core_is_paced(core);
-		dp_cadence_closed(&core->cadence, group->leader.opened_ns, core->now_ns);
+		dp_cadence_closed(&core->leaders.cadence, group->leader.opened_ns, core->now_ns);
 	}
 	group->leader.open_records = 0;
 	core->stats.entries_closed++;
@@ -159,7 +159,7 @@ static enum qr_error open_with(struct dp_core *core, struct dp_group *group,
 		group->leader.held_until_ns = 0;
 	}
 	if (error == QR_OK && dp_append_awaits_disk(group))
-		dp_cadence_arrived(&core->cadence, core->now_ns);
+		dp_cadence_arrived(&core->leaders.cadence, core->now_ns);
 	group->leader.opened_ns = core->now_ns;
 	group->leader.linger_until_ns = 0;
 	group->leader.open_records = 0;
@@ -286,8 +286,8 @@ void dp_append_lost(struct dp_core *core, struct dp_group *group)
 	group->leader.last_time_ns = 0;
 	group->leader.open_records = 0;
 	dp_sessions_drop_replies(group->sessions);
-	dp_parts_forget(&core->parts, group->config.group);
-	dp_parts_forget(&core->large_parts, group->config.group);
+	dp_parts_forget(&core->clients.parts, group->config.group);
+	dp_parts_forget(&core->clients.large_parts, group->config.group);
 	group->leader.held_until_ns = 0;
 	dp_opens_end(core, group);
 	dp_cursors_answer(core, group, QR_NOT_LEADER);
@@ -304,7 +304,7 @@ static void write_spill_entry(struct dp_core *core, struct dp_group *group, stru
 			      spill->written_bytes;
 
 	memcpy(store_entry_take(group->log, size_bytes), from, size_bytes);
-	if (core->guard.has_quotas)
+	if (core->edge.guard.has_quotas)
 		dp_quota_charge(core, &part->from, QR_APPENDS, size_bytes);
 	spill->written_bytes += size_bytes;
 	spill->last = (struct qr_log_end){group->status->term, store_log_last(group->log) + 1};

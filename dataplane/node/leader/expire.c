@@ -33,11 +33,12 @@ static qr_ns longest_step_ns(const struct dp_core *core, const struct dp_group *
 static qr_ns book_search(struct dp_core *core, const struct dp_group *group)
 {
 	qr_ns latest_ns = core->now_ns + longest_step_ns(core, group);
-	qr_ns turn_ns = qr_later(core->now_ns + core->config.reclaim_ns / STEP_MIN_PART,
-				 core->expiry_ns + core->config.reclaim_ns / SEARCHES_PER_PERIOD);
+	qr_ns turn_ns =
+		qr_later(core->now_ns + core->config.reclaim_ns / STEP_MIN_PART,
+			 core->leaders.expiry_ns + core->config.reclaim_ns / SEARCHES_PER_PERIOD);
 
 	if (turn_ns < latest_ns)
-		core->expiry_ns = turn_ns;
+		core->leaders.expiry_ns = turn_ns;
 	return qr_earlier(turn_ns, latest_ns);
 }
 

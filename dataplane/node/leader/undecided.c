@@ -15,7 +15,8 @@
 void dp_undecided_note(struct dp_core *core, struct dp_group *group)
 {
 	dp_group_mark(group, DP_MARK_PARTS);
-	core->undecided_at_ns = qr_earlier(core->undecided_at_ns, core->now_ns + LOOK_NS);
+	core->leaders.undecided_at_ns =
+		qr_earlier(core->leaders.undecided_at_ns, core->now_ns + LOOK_NS);
 }
 
 /** True if a fence has ended the session that brought the part's records. */
@@ -34,7 +35,7 @@ static bool has_promised(const struct dp_group *group, const struct dp_transacti
 /** How long this leader lets a home's part stay open. A restore has fenced Kafka's producers. */
 static qr_ns timeout_ns(const struct dp_core *core, const struct dp_transaction *part)
 {
-	const struct qr_history *history = &core->history.own;
+	const struct qr_history *history = &core->cluster.history.own;
 	bool is_restored = history->origin != 0 && part->time_ns < history->begun_ns &&
 			   history->begun_ns <= dp_clock_stamp(core);
 
@@ -87,9 +88,9 @@ void dp_undecided_turn(struct dp_core *core)
 {
 	uint64_t overdue = 0;
 
-	if (core->now_ns < core->undecided_at_ns)
+	if (core->now_ns < core->leaders.undecided_at_ns)
 		return;
-	core->undecided_at_ns = UINT64_MAX;
+	core->leaders.undecided_at_ns = UINT64_MAX;
 	DP_FOR_MARKED(core, g, DP_MARK_PARTS)
 	{
 		struct dp_group *group = &core->groups[g];
@@ -175,7 +176,8 @@ static void list_overdue(struct dp_core *core, struct wire_undecided_reply *repl
 {
 	for (uint32_t left = core->group_count; left != 0 && reply->count < WIRE_UNDECIDED_PARTS;
 	     left--) {
-		uint32_t g = core->overdue_group = (core->overdue_group + 1) % core->group_count;
+		uint32_t g = core->leaders.overdue_group =
+			(core->leaders.overdue_group + 1) % core->group_count;
 
 		while ((core->marks[g] & DP_MARK_PARTS) != 0 &&
 		       dp_group_is_leader(&core->groups[g]) &&

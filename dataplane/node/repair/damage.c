@@ -9,7 +9,7 @@ bool dp_damage_is_hopeless(const struct dp_core *core, const struct dp_group *gr
 bool dp_damage_report(struct dp_core *core, struct dp_group *group,
 		      const struct store_missing *missing)
 {
-	struct dp_repair *repair = &core->repair;
+	struct dp_repair *repair = &core->repairs.repair;
 	qr_index index = missing->before.index + 1;
 
 	if (core->peer_count == 0 || (!group->awaits_repair && index > group->partition->applied) ||
@@ -31,6 +31,6 @@ bool dp_damage_report(struct dp_core *core, struct dp_group *group,
 
 bool dp_damage_is_repairing(const struct dp_core *core, const struct dp_group *group)
 {
-	return core->repair.group == group ||
-	       (core->repair.group != NULL && group->loss.waits_for_repair);
+	return core->repairs.repair.group == group ||
+	       (core->repairs.repair.group != NULL && group->loss.waits_for_repair);
 }

@@ -102,7 +102,7 @@ static bool compare(struct dp_core *core, struct dp_compared *compared,
 	} else if (compared->with.other != before) {
 		compared->checked = false;
 	}
-	core->digests.unsettled = core->digests.unsettled || !same;
+	core->repairs.digests.unsettled = core->repairs.digests.unsettled || !same;
 	return same;
 }
 
@@ -128,7 +128,7 @@ static void take_announcement(struct dp_core *core, struct dp_group *group,
 static void take_answer(struct dp_core *core, struct dp_compared *compared,
 			const struct wire_digest *digest)
 {
-	struct dp_digests *digests = &core->digests;
+	struct dp_digests *digests = &core->repairs.digests;
 
 	digests->asked = false;
 	digests->asks = 0;
@@ -160,7 +160,7 @@ static void note_peer_restart(struct dp_compared *compared, uint32_t incarnation
 void dp_digest_receive(struct dp_core *core, const struct dp_peer *peer, qr_group number,
 		       const struct wire_digest *digest)
 {
-	struct dp_digests *digests = &core->digests;
+	struct dp_digests *digests = &core->repairs.digests;
 	struct dp_group *group = dp_core_find_group(core, number);
 	uint32_t position = dp_core_peer_position(core, peer);
 	struct dp_compared *compared;
@@ -209,7 +209,7 @@ static bool send_digest(struct dp_core *core, uint32_t peer, const struct dp_gro
 static void answer_questions(struct dp_core *core)
 {
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		struct dp_lookup *lookup = &core->digests.questions[p].own;
+		struct dp_lookup *lookup = &core->repairs.digests.questions[p].own;
 		struct wire_digest answer;
 		struct store_prefix own;
 		enum qr_error error;
@@ -223,7 +223,7 @@ static void answer_questions(struct dp_core *core)
 		if (error == QR_OK) {
 			answer.chain = own.chain;
 			(void)compare(core, compared_with(lookup->group, p), &own,
-				      core->digests.questions[p].chain);
+				      core->repairs.digests.questions[p].chain);
 		} else if (error == QR_OUT_OF_RANGE) {
 			answer.kind = WIRE_DIGEST_GONE;
 		}
@@ -306,12 +306,12 @@ static qr_index next_to_ask(const struct dp_core *core, const struct dp_compared
 
 static void announce(struct dp_core *core)
 {
-	struct dp_digests *digests = &core->digests;
+	struct dp_digests *digests = &core->repairs.digests;
 
 	for (uint32_t n = 0; n < DATAGRAMS_PER_TURN && digests->position < core->group_count; n++) {
 		uint32_t end = digests->position + GROUPS_PER_DATAGRAM;
 
-		if (core->tx_max - core->tx_used < core->peer_count)
+		if (core->edge.tx_max - core->edge.tx_used < core->peer_count)
 			return;
 		if (end > core->group_count)
 			end = core->group_count;
@@ -336,7 +336,7 @@ static void announce(struct dp_core *core)
 /** Search some groups for an unsettled difference. Returns false if this turn found none. */
 static bool find_difference(struct dp_core *core)
 {
-	struct dp_digests *digests = &core->digests;
+	struct dp_digests *digests = &core->repairs.digests;
 
 	for (uint32_t n = 0; n < GROUPS_PER_SEARCH && digests->unsettled; n++) {
 		struct dp_group *group;
@@ -369,13 +369,13 @@ static void postpone(struct dp_core *core, struct dp_compared *compared)
 {
 	compared->asked_until_ns = core->now_ns + round_ns(core);
 	compared->heard.index = 0;
-	end_lookup(&core->digests.own);
+	end_lookup(&core->repairs.digests.own);
 }
 
 /** This node's digest is known. Compare it with the peer's announcement, or ask the peer. */
 static void ask(struct dp_core *core, struct dp_compared *compared)
 {
-	struct dp_digests *digests = &core->digests;
+	struct dp_digests *digests = &core->repairs.digests;
 	const struct wire_digest question = {.kind = WIRE_DIGEST_ASKED,
 					     .index = digests->prefix.index,
 					     .chain = digests->prefix.chain};
@@ -395,7 +395,7 @@ static void ask(struct dp_core *core, struct dp_compared *compared)
 
 static void investigate(struct dp_core *core)
 {
-	struct dp_digests *digests = &core->digests;
+	struct dp_digests *digests = &core->repairs.digests;
 	struct dp_compared *compared;
 	enum qr_error error;
 
@@ -420,17 +420,17 @@ void dp_digest_pump(struct dp_core *core)
 	if (core->peer_count == 0 || round_ns(core) == 0)
 		return;
 	answer_questions(core);
-	if (core->digests.unsettled || core->digests.own.group != NULL)
+	if (core->repairs.digests.unsettled || core->repairs.digests.own.group != NULL)
 		investigate(core);
-	if (core->digests.at_ns == 0) /* starting groups have nothing to announce yet */
-		core->digests.at_ns = core->now_ns + round_ns(core);
-	if (core->now_ns >= core->digests.at_ns)
+	if (core->repairs.digests.at_ns == 0) /* starting groups have nothing to announce yet */
+		core->repairs.digests.at_ns = core->now_ns + round_ns(core);
+	if (core->now_ns >= core->repairs.digests.at_ns)
 		announce(core);
 }
 
 void dp_digest_forget(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_digests *digests = &core->digests;
+	struct dp_digests *digests = &core->repairs.digests;
 
 	if (digests->own.group == group)
 		end_lookup(&digests->own);
@@ -443,7 +443,7 @@ void dp_digest_forget(struct dp_core *core, struct dp_group *group)
 
 void dp_digest_forget_peer(struct dp_core *core, uint32_t peer)
 {
-	struct dp_digests *digests = &core->digests;
+	struct dp_digests *digests = &core->repairs.digests;
 
 	if (digests->own.group != NULL && digests->peer == peer)
 		end_lookup(&digests->own);

@@ -55,7 +55,7 @@ void dp_fetch_request(struct dp_core *core, struct dp_group *group, const struct
 		      const struct wire_fetch *request)
 {
 	uint32_t position = dp_core_peer_position(core, peer);
-	struct dp_fetch *fetch = &core->fetches[position];
+	struct dp_fetch *fetch = &core->repairs.fetches[position];
 
 	if (request->block != WIRE_FETCH_SNAPSHOT) {
 		/* The peer's recovery has passed the entry that this node lacks: ask again now. */
@@ -153,18 +153,18 @@ void dp_fetch_create(struct dp_core *core, struct qr_arena *arena)
 	uint8_t *data = qr_arena_take(arena, DP_FETCH_BYTES, QR_BLOCK_BYTES);
 
 	if (core != NULL)
-		core->piece.buffer = (struct store_snapshot_buffer){data, DP_FETCH_BYTES};
+		core->repairs.piece.buffer = (struct store_snapshot_buffer){data, DP_FETCH_BYTES};
 }
 
 void dp_fetch_forget(struct dp_core *core, struct dp_group *group)
 {
 	dp_digest_forget(core, group);
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		if (core->fetches[p].group == group)
-			end_fetch(&core->fetches[p]);
+		if (core->repairs.fetches[p].group == group)
+			end_fetch(&core->repairs.fetches[p]);
 	}
-	if (core->piece.group == group)
-		core->piece.index = 0;
+	if (core->repairs.piece.group == group)
+		core->repairs.piece.index = 0;
 }
 
 /** True while a disk read into the buffer is in flight, for any group. */
@@ -180,7 +180,7 @@ static bool is_being_read(const struct dp_piece *piece)
 /** Start to read the piece at the block of `fetch->offset`, or collect the previous read. */
 static enum qr_error read_piece(struct dp_core *core, const struct dp_fetch *fetch)
 {
-	struct dp_piece *piece = &core->piece;
+	struct dp_piece *piece = &core->repairs.piece;
 	uint32_t at_bytes = fetch->offset / QR_BLOCK_BYTES * QR_BLOCK_BYTES;
 	enum qr_error error;
 
@@ -218,7 +218,7 @@ static bool piece_holds(const struct dp_piece *piece, const struct dp_fetch *fet
 static enum qr_error find_snapshot_part(struct dp_core *core, const struct dp_fetch *fetch,
 					struct wire_fetched *fetched)
 {
-	const struct dp_piece *piece = &core->piece;
+	const struct dp_piece *piece = &core->repairs.piece;
 	uint32_t skip_bytes;
 
 	fetched->block = WIRE_FETCH_SNAPSHOT; /* a refusal, too, must say what it refuses */
@@ -303,14 +303,14 @@ static enum qr_error serve(struct dp_core *core, const struct dp_peer *peer, str
 
 void dp_fetch_forget_peer(struct dp_core *core, uint32_t peer)
 {
-	end_fetch(&core->fetches[peer]);
+	end_fetch(&core->repairs.fetches[peer]);
 }
 
 void dp_fetch_pump(struct dp_core *core)
 {
-	core->fetching = false;
+	core->repairs.fetching = false;
 	for (uint32_t p = 0; p < core->peer_count; p++) {
-		struct dp_fetch *fetch = &core->fetches[p];
+		struct dp_fetch *fetch = &core->repairs.fetches[p];
 		enum qr_error error = QR_OK;
 
 		if (fetch->group != NULL && dp_core_link_is_down(core, core->peers[p].config.node))
@@ -320,6 +320,6 @@ void dp_fetch_pump(struct dp_core *core)
 			if (error == QR_NOT_FOUND)
 				end_fetch(fetch);
 		}
-		core->fetching = core->fetching || fetch->group != NULL;
+		core->repairs.fetching = core->repairs.fetching || fetch->group != NULL;
 	}
 }

@@ -25,9 +25,10 @@ static bool is_founder(const struct dp_core *core, const struct dp_group *group)
 
 bool dp_founding_waits(const struct dp_core *core, const struct dp_group *group)
 {
-	qr_nodes nodes = core->doubt == DP_DOUBT_FOUNDER ? founders(group) : group->config.replicas;
+	qr_nodes nodes =
+		core->repairs.doubt == DP_DOUBT_FOUNDER ? founders(group) : group->config.replicas;
 
-	return core->doubt != DP_DOUBT_NONE && core->peer_count != 0 && group->doubted &&
+	return core->repairs.doubt != DP_DOUBT_NONE && core->peer_count != 0 && group->doubted &&
 	       nodes == qr_nodes_of(core->config.node);
 }
 
@@ -35,9 +36,9 @@ void dp_founding_turn(struct dp_core *core)
 {
 	enum dp_doubt doubt = core->published != NULL ? core->published->doubt : DP_DOUBT_NONE;
 
-	if (doubt == core->doubt)
+	if (doubt == core->repairs.doubt)
 		return;
-	core->doubt = doubt;
+	core->repairs.doubt = doubt;
 	for (uint32_t g = 0; g < core->group_count; g++) {
 		struct dp_group *group = &core->groups[g];
 

@@ -21,7 +21,7 @@
 
 static void end_install(struct dp_core *core)
 {
-	struct dp_install *install = &core->install;
+	struct dp_install *install = &core->repairs.install;
 
 	dp_snapshot_release(core, install->group);
 	*install = (struct dp_install){0};
@@ -30,14 +30,14 @@ static void end_install(struct dp_core *core)
 static void begin_install(struct dp_core *core, struct dp_group *group, qr_node peer,
 			  qr_index index)
 {
-	core->install = (struct dp_install){.group = group, .index = index};
-	dp_pull_begin(core, &core->install.pull, peer);
+	core->repairs.install = (struct dp_install){.group = group, .index = index};
+	dp_pull_begin(core, &core->repairs.install.pull, peer);
 }
 
 void dp_install_wanted(struct dp_core *core, struct dp_group *group,
 		       const struct qr_effects *effects)
 {
-	struct dp_install *install = &core->install;
+	struct dp_install *install = &core->repairs.install;
 	bool same = install->group == group && install->index == effects->snapshot_index &&
 		    install->pull.peer == group->status->source;
 
@@ -55,7 +55,8 @@ void dp_install_wanted(struct dp_core *core, struct dp_group *group,
 void dp_install_for_recovery(struct dp_core *core, struct dp_group *group, qr_node peer,
 			     qr_index index)
 {
-	if (!group->awaits_repair || core->install.group != NULL || !dp_snapshot_claim(core, group))
+	if (!group->awaits_repair || core->repairs.install.group != NULL ||
+	    !dp_snapshot_claim(core, group))
 		return;
 	begin_install(core, group, peer, index);
 }
@@ -63,10 +64,10 @@ void dp_install_for_recovery(struct dp_core *core, struct dp_group *group, qr_no
 /** The file is complete. The group falls silent before the write can reach the disk. */
 static void begin_writing(struct dp_core *core)
 {
-	struct dp_install *install = &core->install;
+	struct dp_install *install = &core->repairs.install;
 	struct dp_group *group = install->group;
-	enum qr_error error =
-		store_install_begin(group->log, core->snapshot_buffer, install->pull.size_bytes);
+	enum qr_error error = store_install_begin(group->log, core->shared.snapshot_buffer,
+						  install->pull.size_bytes);
 
 	if (error != QR_OK) {
 		dp_core_drop(core, WIRE_DROP_STALE); /* or the sender's copy is damaged */
@@ -81,15 +82,16 @@ static void begin_writing(struct dp_core *core)
 void dp_install_fetched(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 			const struct wire_fetched *fetched)
 {
-	struct dp_install *install = &core->install;
+	struct dp_install *install = &core->repairs.install;
 	enum qr_error error = fetched->status;
 
 	if (install->group != group || install->writing ||
 	    install->pull.peer != peer->config.node || install->index != fetched->index)
 		return; /* the answer to an earlier request */
 	if (error == QR_OK) {
-		error = dp_pull_take(core, &install->pull, fetched, core->snapshot_buffer.data,
-				     core->snapshot_buffer.size_bytes);
+		error = dp_pull_take(core, &install->pull, fetched,
+				     core->shared.snapshot_buffer.data,
+				     core->shared.snapshot_buffer.size_bytes);
 	}
 	if (error == QR_OK) {
 		begin_writing(core);
@@ -102,7 +104,7 @@ void dp_install_fetched(struct dp_core *core, struct dp_group *group, const stru
 
 static void pump_fetch(struct dp_core *core)
 {
-	struct dp_install *install = &core->install;
+	struct dp_install *install = &core->repairs.install;
 	const struct dp_group *group = install->group;
 	const struct wire_fetch fetch = {.index = install->index, .block = WIRE_FETCH_SNAPSHOT};
 
@@ -121,7 +123,7 @@ static void pump_fetch(struct dp_core *core)
 
 static void pump_writing(struct dp_core *core)
 {
-	struct dp_install *install = &core->install;
+	struct dp_install *install = &core->repairs.install;
 	struct dp_group *group = install->group;
 	enum qr_error error = store_install_end(group->log);
 
@@ -140,10 +142,11 @@ static void pump_writing(struct dp_core *core)
 
 void dp_install_pump(struct dp_core *core)
 {
-	if (core->install.group == NULL)
+	if (core->repairs.install.group == NULL)
 		return;
-	dp_group_touch(core->install.group); /* so that the turn submits the group's writes */
-	if (core->install.writing) {
+	dp_group_touch(
+		core->repairs.install.group); /* so that the turn submits the group's writes */
+	if (core->repairs.install.writing) {
 		pump_writing(core);
 	} else {
 		pump_fetch(core);
@@ -152,7 +155,7 @@ void dp_install_pump(struct dp_core *core)
 
 qr_ns dp_install_deadline(const struct dp_core *core)
 {
-	const struct dp_install *install = &core->install;
+	const struct dp_install *install = &core->repairs.install;
 
 	return install->group == NULL || install->writing ? UINT64_MAX : install->pull.at_ns;
 }

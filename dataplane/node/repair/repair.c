@@ -35,9 +35,9 @@ void dp_repair_create(struct dp_core *core, struct qr_arena *arena,
 
 	if (core == NULL)
 		return;
-	core->repair.bytes = bytes;
-	core->repair.bytes_max = (uint32_t)entry_bytes_max(config);
-	core->scrub.at_ns = core->now_ns;
+	core->repairs.repair.bytes = bytes;
+	core->repairs.repair.bytes_max = (uint32_t)entry_bytes_max(config);
+	core->repairs.scrub.at_ns = core->now_ns;
 }
 
 /* ---- asking ---- */
@@ -49,7 +49,7 @@ static void end_repair(struct dp_repair *repair)
 
 static void give_up(struct dp_core *core)
 {
-	struct dp_repair *repair = &core->repair;
+	struct dp_repair *repair = &core->repairs.repair;
 	struct dp_group *group = repair->group;
 	qr_index index = repair->missing.before.index + 1;
 
@@ -110,7 +110,7 @@ static qr_node next_peer(const struct dp_core *core, const struct dp_repair *rep
 
 static void ask_another(struct dp_core *core)
 {
-	struct dp_repair *repair = &core->repair;
+	struct dp_repair *repair = &core->repairs.repair;
 
 	dp_pull_begin(core, &repair->pull, next_peer(core, repair));
 	if (repair->pull.peer == 0) {
@@ -127,7 +127,7 @@ static bool can_repair(const struct dp_group *group)
 
 static void pump_repair(struct dp_core *core)
 {
-	struct dp_repair *repair = &core->repair;
+	struct dp_repair *repair = &core->repairs.repair;
 	const struct wire_fetch fetch = {
 		.index = repair->missing.before.index + 1,
 		.block = repair->missing.before.block,
@@ -169,7 +169,7 @@ static void pump_repair(struct dp_core *core)
 /** All bytes have arrived. Write them if they are the missing entry, or else ask another peer. */
 static void verify_and_write(struct dp_core *core)
 {
-	struct dp_repair *repair = &core->repair;
+	struct dp_repair *repair = &core->repairs.repair;
 	qr_term term =
 		dp_partition_term(repair->group->partition, repair->missing.before.index + 1);
 	uint32_t size_bytes = repair->pull.size_bytes;
@@ -199,7 +199,7 @@ static void verify_and_write(struct dp_core *core)
 void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struct dp_peer *peer,
 		       const struct wire_fetched *fetched)
 {
-	struct dp_repair *repair = &core->repair;
+	struct dp_repair *repair = &core->repairs.repair;
 	enum qr_error error = fetched->status;
 
 	if (repair->group != group || repair->writing || repair->pull.peer != peer->config.node ||
@@ -223,15 +223,17 @@ void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struc
 
 void dp_repair_pump(struct dp_core *core)
 {
-	if (core->repair.group != NULL && core->repair.group->phase != DP_PHASE_CLOSING)
-		dp_group_touch(core->repair.group); /* so that the turn submits its writes */
+	if (core->repairs.repair.group != NULL &&
+	    core->repairs.repair.group->phase != DP_PHASE_CLOSING)
+		dp_group_touch(
+			core->repairs.repair.group); /* so that the turn submits its writes */
 	pump_repair(core);
 	dp_scrub_pump(core);
 }
 
 qr_ns dp_repair_deadline(const struct dp_core *core)
 {
-	const struct dp_repair *repair = &core->repair;
+	const struct dp_repair *repair = &core->repairs.repair;
 	bool is_fetching = repair->group != NULL && !repair->writing;
 
 	return qr_earlier(dp_scrub_deadline(core), is_fetching ? repair->pull.at_ns : UINT64_MAX);

@@ -37,13 +37,13 @@ static qr_ns pass_pause_ns(const struct dp_core *core)
 static bool is_enabled(const struct dp_core *core)
 {
 	return core->group_count != 0 &&
-	       (core->scrub.on_demand || core->config.scrub_bytes_per_second != 0);
+	       (core->repairs.scrub.on_demand || core->config.scrub_bytes_per_second != 0);
 }
 
 /** Prepare to read the group at `scrub->position`. */
 static void enter_group(struct dp_core *core)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 
 	scrub->index = scrub->on_demand ? core->groups[scrub->position].scrubbed.next : 1;
 	scrub->damaged_index = 0;
@@ -52,8 +52,8 @@ static void enter_group(struct dp_core *core)
 
 static void begin_background(struct dp_core *core, qr_ns pause_ns)
 {
-	core->scrub.position = 0;
-	core->scrub.at_ns = core->now_ns + pause_ns;
+	core->repairs.scrub.position = 0;
+	core->repairs.scrub.at_ns = core->now_ns + pause_ns;
 	enter_group(core);
 }
 
@@ -63,7 +63,7 @@ static void next_group(struct dp_core *core);
 
 static void end_pass(struct dp_core *core)
 {
-	core->scrub.on_demand = false;
+	core->repairs.scrub.on_demand = false;
 	core->stats.scrub_passes++;
 	if (core->group_count != 0)
 		begin_background(core, pass_pause_ns(core));
@@ -71,7 +71,7 @@ static void end_pass(struct dp_core *core)
 
 static void begin_pass(struct dp_core *core)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 
 	dp_reader_release(&scrub->reader);
 	scrub->asked = core->published->scrub;
@@ -126,7 +126,7 @@ static void finish_group(struct dp_core *core, struct dp_group *group, enum dp_s
 {
 	struct dp_scrub_group *scrubbed = &group->scrubbed;
 
-	if (core->scrub.damaged_index != 0)
+	if (core->repairs.scrub.damaged_index != 0)
 		scrubbed->damaged--; /* the outcome of the repair is unknown */
 	scrubbed->state = state;
 	if (state == DP_SCRUB_DONE) {
@@ -136,15 +136,15 @@ static void finish_group(struct dp_core *core, struct dp_group *group, enum dp_s
 	} else {
 		scrubbed->reason = group->status->failed ? QR_POISONED : QR_TIMED_OUT;
 	}
-	core->scrub.left--;
-	core->scrub.unready = 0;
+	core->repairs.scrub.left--;
+	core->repairs.scrub.unready = 0;
 	next_group(core);
 }
 
 /** The current group cannot be read now, so the pass turns to the others. */
 static void defer_group(struct dp_core *core)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 
 	if (++scrub->unready >= scrub->left) {
 		scrub->unready = 0;
@@ -158,7 +158,7 @@ static void defer_group(struct dp_core *core)
 /** Returns true if the group's next entry can be read. Otherwise finishes or defers the group. */
 static bool prepare_group(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 	struct dp_scrub_group *scrubbed = &group->scrubbed;
 	bool late = scrub->unready_until_ns != 0 && core->now_ns >= scrub->unready_until_ns;
 
@@ -210,7 +210,7 @@ static void count_damage(struct dp_scrub *scrub, struct dp_group *group)
 /** No member supplied the entry. Returns true if another attempt was scheduled. */
 static bool schedule_retry(struct dp_core *core, const struct dp_group *group)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 	bool unheard = group->loss.lost_index == scrub->index && group->loss.lost_unheard;
 
 	if (!scrub->on_demand || core->peer_count == 0)
@@ -250,7 +250,7 @@ static void skip(struct dp_scrub *scrub, struct dp_group *group, qr_index next, 
 
 static void handle_unreadable(struct dp_core *core, struct dp_group *group, enum qr_error error)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 	qr_index origin = store_log_origin(group->log).index;
 
 	scrub->resumes = false;
@@ -273,7 +273,7 @@ static void handle_unreadable(struct dp_core *core, struct dp_group *group, enum
 
 static void next_group(struct dp_core *core)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 	bool last;
 
 	dp_reader_release(&scrub->reader);
@@ -302,7 +302,7 @@ static void next_group(struct dp_core *core)
 /** Returns false if no reader is free. */
 static bool begin_reading(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 
 	/* Leave the last free reader to others. */
 	if (dp_reader_count_free(core) >= 2)
@@ -333,7 +333,7 @@ static qr_index last_to_read(const struct dp_scrub *scrub, const struct dp_group
  */
 static enum qr_error read_piece(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 	uint64_t rate = scrub->on_demand ? scrub->asked.bytes_per_second
 					 : core->config.scrub_bytes_per_second;
 	uint64_t piece = rate != 0 && rate / PIECES_PER_SECOND < PIECE_BYTES
@@ -365,7 +365,7 @@ static enum qr_error read_piece(struct dp_core *core, struct dp_group *group)
 
 static void scrub_group(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 	enum qr_error error = read_piece(core, group);
 
 	scrub->waits = error == QR_AGAIN;
@@ -377,10 +377,10 @@ static void scrub_group(struct dp_core *core, struct dp_group *group)
 	} else if (error == QR_NOT_FOUND) {
 		if (prepare_group(core, group))
 			defer_group(core); /* with durability = memory, the disk may lag */
-	} else if (error == QR_BUSY && core->repair.group == group) {
+	} else if (error == QR_BUSY && core->repairs.repair.group == group) {
 		count_damage(scrub, group);
 		scrub->resumes = true;
-		scrub->from = core->repair.missing;
+		scrub->from = core->repairs.repair.missing;
 		scrub->waits = true;
 	} else if (error == QR_BUSY) {
 		scrub->at_ns = core->now_ns + core->config.retransmit_min_ns;
@@ -391,7 +391,7 @@ static void scrub_group(struct dp_core *core, struct dp_group *group)
 
 void dp_scrub_leave(struct dp_core *core, const struct dp_group *group)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 
 	if (core->group_count == 0 || &core->groups[scrub->position] != group)
 		return;
@@ -404,7 +404,7 @@ void dp_scrub_leave(struct dp_core *core, const struct dp_group *group)
 
 void dp_scrub_forget(struct dp_core *core, struct dp_group *group)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 	bool is_read = &core->groups[scrub->position] == group;
 
 	dp_scrub_leave(core, group);
@@ -419,7 +419,7 @@ void dp_scrub_forget(struct dp_core *core, struct dp_group *group)
 
 void dp_scrub_pump(struct dp_core *core)
 {
-	struct dp_scrub *scrub = &core->scrub;
+	struct dp_scrub *scrub = &core->repairs.scrub;
 	struct dp_group *group;
 
 	if (core->published != NULL && core->published->scrub.pass != scrub->asked.pass) {
@@ -428,7 +428,7 @@ void dp_scrub_pump(struct dp_core *core)
 	}
 	if (!is_enabled(core) || core->now_ns < scrub->at_ns)
 		return;
-	scrub->waits = core->repair.group != NULL;
+	scrub->waits = core->repairs.repair.group != NULL;
 	if (scrub->waits)
 		return;
 	group = &core->groups[scrub->position];
@@ -444,19 +444,20 @@ void dp_scrub_pump(struct dp_core *core)
 
 qr_ns dp_scrub_deadline(const struct dp_core *core)
 {
-	return is_enabled(core) && !core->scrub.waits ? core->scrub.at_ns : UINT64_MAX;
+	return is_enabled(core) && !core->repairs.scrub.waits ? core->repairs.scrub.at_ns
+							      : UINT64_MAX;
 }
 
 /* ---- status ---- */
 
 uint64_t dp_core_scrub_ended(const struct dp_core *core)
 {
-	return core->scrub.on_demand ? 0 : core->scrub.asked.pass;
+	return core->repairs.scrub.on_demand ? 0 : core->repairs.scrub.asked.pass;
 }
 
 uint32_t dp_core_scrub_position(const struct dp_core *core)
 {
-	return core->scrub.position;
+	return core->repairs.scrub.position;
 }
 
 enum qr_error dp_core_scrub_group(const struct dp_core *core, uint32_t position,

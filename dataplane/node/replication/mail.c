@@ -33,7 +33,7 @@ void dp_mail_create(struct dp_core *core, struct qr_arena *arena,
 			core->peers[p].mail = mail;
 	}
 	if (core != NULL)
-		core->mail_max = mail_max;
+		core->streams.mail_max = mail_max;
 }
 
 static bool may_leave(const struct dp_group *group, const struct qr_message *message)
@@ -61,7 +61,7 @@ static void enqueue(struct dp_core *core, const struct dp_group *group,
 	struct dp_peer *peer = dp_core_find_peer(core, message->to);
 	struct dp_mail *mail;
 
-	if (peer == NULL || peer->mail_count == core->mail_max)
+	if (peer == NULL || peer->mail_count == core->streams.mail_max)
 		return;
 	mail = &peer->mail[peer->mail_count++];
 	*mail = (struct dp_mail){.group = group->config.group, .message = *message};

@@ -161,7 +161,8 @@ static bool is_commit_stalled(const struct dp_core *core, const struct dp_group 
 static bool is_paced(const struct dp_core *core, const struct dp_group *group,
 		     const struct dp_peer_link *link)
 {
-	return link->reader != NULL && link->grown_bytes == 0 && core->now_ns < core->fill_at_ns &&
+	return link->reader != NULL && link->grown_bytes == 0 &&
+	       core->now_ns < core->streams.fill_at_ns &&
 	       link->stream.received < group->status->commit && !is_commit_stalled(core, group);
 }
 
@@ -173,11 +174,11 @@ static void charge_fill(struct dp_core *core, struct dp_peer_link *link, uint64_
 	if (core->config.fill_bytes_per_second == 0)
 		return;
 	link->grown_bytes -= grown_bytes;
-	if (core->now_ns < core->fill_at_ns)
+	if (core->now_ns < core->streams.fill_at_ns)
 		return; /* these bytes were exempt, and must not delay the paced followers */
-	if (core->fill_at_ns + FILL_BURST_NS < core->now_ns)
-		core->fill_at_ns = core->now_ns - FILL_BURST_NS;
-	core->fill_at_ns +=
+	if (core->streams.fill_at_ns + FILL_BURST_NS < core->now_ns)
+		core->streams.fill_at_ns = core->now_ns - FILL_BURST_NS;
+	core->streams.fill_at_ns +=
 		(bytes - grown_bytes) * 1000000000u / core->config.fill_bytes_per_second;
 }
 
@@ -201,13 +202,14 @@ struct found {
 /** Take a reader from a paced follower, which holds it for long. No commit may wait for that. */
 static bool free_a_paced_reader(struct dp_core *core)
 {
-	for (uint32_t r = 0; r < core->reader_count; r++) {
-		struct dp_group *holder = core->readers[r].group;
+	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
+		struct dp_group *holder = core->shared.readers[r].group;
 
 		for (uint32_t p = 0; holder != NULL && p < core->peer_count; p++) {
 			struct dp_peer_link *link = &holder->links[p];
 
-			if (link->reader == &core->readers[r] && !is_commit_stalled(core, holder)) {
+			if (link->reader == &core->shared.readers[r] &&
+			    !is_commit_stalled(core, holder)) {
 				dp_reader_release(&link->reader);
 				return true;
 			}
@@ -385,7 +387,7 @@ static bool is_paused(const struct dp_core *core, const struct dp_group *group, 
 bool dp_replicate_pump(struct dp_core *core, struct dp_group *group)
 {
 	/* While peers compete for buffers, a rotation could fall into step with the load. */
-	uint64_t first = core->is_saturated ? core->random : core->turn;
+	uint64_t first = core->edge.is_saturated ? core->random : core->turn;
 	bool more = false;
 
 	if (!sends_its_log(group))
@@ -465,7 +467,7 @@ qr_ns dp_replicate_deadline(const struct dp_core *core, const struct dp_group *g
 			link->stream.active ? dp_stream_deadline(&link->stream) : UINT64_MAX;
 
 		if (is_paced(core, group, link))
-			deadline = core->fill_at_ns;
+			deadline = core->streams.fill_at_ns;
 		if (link->waiter !=
 		    NULL) /* The path has the deadline, but the group is not idle. */
 			deadline = core->now_ns + DP_UPKEEP_NS;

@@ -102,7 +102,7 @@ static void describe_peers(const struct dp_core *core, const struct dp_group *gr
 
 uint64_t dp_core_dropped_segments(const struct dp_core *core)
 {
-	return core->dropped_segments;
+	return core->reports.dropped_segments;
 }
 
 enum qr_error dp_core_group_use(const struct dp_core *core, uint32_t position,
@@ -277,7 +277,7 @@ static void fill_table_use(const struct dp_core *core, const struct dp_group *gr
 	ret_percent[WIRE_TABLE_CURSORS] =
 		(uint8_t)(100 * state->cursors.slots.count / limits.table_rows);
 	if (group->lease_count != 0)
-		ret_percent[WIRE_TABLE_LEASES] = percent_of(&core->coordinator.leases);
+		ret_percent[WIRE_TABLE_LEASES] = percent_of(&core->clients.coordinator.leases);
 	ret_percent[WIRE_TABLE_PARTS] = (uint8_t)qr_later(
 		100 * dp_transactions_taken(&state->transactions) / state->transactions.capacity,
 		state->transactions.visible_end < state->committed_end);
@@ -336,7 +336,7 @@ uint64_t dp_core_usable_bytes(const struct dp_core *core)
 
 static void fill_health(struct dp_core *core, struct wire_health *health)
 {
-	const struct dp_security *security = &core->guard.security;
+	const struct dp_security *security = &core->edge.guard.security;
 	struct dp_clock_view clock;
 
 	dp_clock_view(core, &clock);
@@ -357,14 +357,15 @@ static void fill_health(struct dp_core *core, struct wire_health *health)
 			       (core->published != NULL && core->published->roster != NULL &&
 				core->published->roster->has_local_retention);
 	health->upgraded = ~qr_nodes_of(0);
-	health->disk_full_in_s = dp_forecast_full_in_s(&core->forecast, dp_core_usable_bytes(core));
+	health->disk_full_in_s =
+		dp_forecast_full_in_s(&core->reports.forecast, dp_core_usable_bytes(core));
 }
 
 void dp_core_set_disk(struct dp_core *core, uint64_t total_bytes, uint64_t free_bytes)
 {
 	core->disk_total_bytes = total_bytes;
 	core->disk_free_bytes = free_bytes;
-	dp_forecast_note(&core->forecast, core->now_ns, dp_core_usable_bytes(core));
+	dp_forecast_note(&core->reports.forecast, core->now_ns, dp_core_usable_bytes(core));
 }
 
 void dp_core_set_headroom(struct dp_core *core, uint64_t size_bytes)
@@ -391,7 +392,7 @@ static void fill_stages(const struct dp_core *core, struct wire_status_reply *re
 	for (uint32_t s = 0; s < WIRE_STAGES; s++) {
 		struct qr_histogram samples;
 
-		dp_recent_samples(&core->recent, stats, s, &samples);
+		dp_recent_samples(&core->reports.recent, stats, s, &samples);
 		ret_reply->stages[s].count = stats->stages[s].count;
 		ret_reply->stages[s].p50_ns = qr_histogram_quantile(&samples, 0.5);
 		ret_reply->stages[s].p99_ns = qr_histogram_quantile(&samples, 0.99);
@@ -471,7 +472,7 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 
 		delays.election_ms = (uint16_t)qr_earlier(election_ns / QR_MS, UINT16_MAX);
 	}
-	reply.role_changes = core->role_changes;
+	reply.role_changes = core->reports.role_changes;
 	reply.rows = wire_rows_written(&rows);
 	wire_put_status_reply(writer, &reply);
 	dp_history_put_status(core, writer);
@@ -520,7 +521,7 @@ static void describe_nodes(struct dp_core *core, const struct dp_address *client
 		if (client->is_local && node->node == core->config.node)
 			node->datagram_max = (uint16_t)entrance->local_max;
 		/* A client that knows only the cluster's name would use a foreign node. */
-		if (qr_nodes_has(core->history.news.foreign, node->node)) {
+		if (qr_nodes_has(core->cluster.history.news.foreign, node->node)) {
 			node->ip = (struct qr_ip){{0}};
 			node->advertised = node->daemon = (struct wire_address){0};
 		}

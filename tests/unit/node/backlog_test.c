@@ -57,7 +57,7 @@ static struct bench {
 static struct qr_span borrow(struct qr_span bulk)
 {
 	static uint8_t copy[WIRE_LENT_MAX_BYTES];
-	const struct qr_span memory = {bench->core->cache->shared,
+	const struct qr_span memory = {bench->core->clients.cache->shared,
 				       bench->memory_bytes - HUGE_BYTES};
 	struct wire_loan loan;
 
@@ -381,11 +381,11 @@ static void a_new_log_in_the_place_of_a_deleted_one_has_its_own_records(void **s
 	ask(0, 1 << 20);
 	while (bench->consumers[0].next == 0)
 		turn();
-	assert_int_equal(bench->core->load_count, 1);
+	assert_int_equal(bench->core->clients.load_count, 1);
 	bench->partitions[0].here = false;
 	for (bench->roster.version++; dp_core_roster_settled(bench->core) != 2;)
 		turn();
-	assert_int_equal(bench->core->load_count, 0);
+	assert_int_equal(bench->core->clients.load_count, 0);
 	disk_fini(&bench->disks[0]);
 	disk_init(&bench->disks[0], 16);
 	bench->sessions[0] = 0;
@@ -433,13 +433,13 @@ static void short_loans_from_the_window_copy_little_in_one_turn(void **state)
 		ask(c, 2000);
 	}
 	while (bench->waiting != 0) {
-		uint64_t before_bytes = bench->core->cache->added_bytes;
+		uint64_t before_bytes = bench->core->clients.cache->added_bytes;
 
 		turn();
-		assert_in_range(bench->core->cache->added_bytes - before_bytes, 0,
+		assert_in_range(bench->core->clients.cache->added_bytes - before_bytes, 0,
 				2 * DP_READ_TURN_BYTES);
 	}
-	assert_in_range(bench->core->cache->added_bytes, 800000, 810000);
+	assert_in_range(bench->core->clients.cache->added_bytes, 800000, 810000);
 }
 
 static void pack(void)
@@ -454,7 +454,7 @@ static void pack(void)
 			dp_group_touch(group);
 			dp_pack_offer(bench->core, group);
 		}
-		for (turn(); bench->core->pack.first != NULL;)
+		for (turn(); bench->core->shared.pack.first != NULL;)
 			turn();
 	}
 	assert_true(bench->core->stats.packed_bytes != 0);
@@ -484,7 +484,7 @@ static void add_cores(uint8_t count, struct dp_disk_use use)
 
 	for (uint8_t c = 0; c < count; c++)
 		uses[c] = use;
-	uses[0] = bench->core->disk_use = (struct dp_disk_use){0};
+	uses[0] = bench->core->shared.disk_use = (struct dp_disk_use){0};
 	bench->core->config.cores = count;
 	bench->core->config.disk_uses = uses;
 }

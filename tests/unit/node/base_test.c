@@ -22,8 +22,8 @@ static struct dp_group *group(void)
 
 static const struct dp_reply *last_reply(void)
 {
-	assert_int_equal(rig->core->reply_count, 1);
-	return &rig->core->replies[rig->core->reply_head];
+	assert_int_equal(rig->core->clients.reply_count, 1);
+	return &rig->core->clients.replies[rig->core->clients.reply_head];
 }
 
 static enum qr_error append(enum wire_chunk_kind kind, uint32_t count, struct qr_span body)
@@ -40,7 +40,7 @@ static enum qr_error append(enum wire_chunk_kind kind, uint32_t count, struct qr
 
 	rig->idle_until = 0;
 	dp_intake_chunk(rig->core, group(), &chunk, HERE);
-	error = rig->core->reply_count != 0 ? last_reply()->chunk.status : QR_OK;
+	error = rig->core->clients.reply_count != 0 ? last_reply()->chunk.status : QR_OK;
 	sequence += error == QR_OK ? count : 0;
 	peer_agree(rig);
 	return error;
@@ -102,7 +102,7 @@ static enum qr_error ask(qr_index applied, bool attributes)
 
 	rig->idle_until = 0;
 	dp_read_request(rig->core, group(), &read, HERE);
-	error = rig->core->reply_count != 0 ? last_reply()->records.status : QR_OK;
+	error = rig->core->clients.reply_count != 0 ? last_reply()->records.status : QR_OK;
 	rig_drain(rig);
 	return error;
 }

@@ -95,10 +95,10 @@ static void send_batch(uint64_t session, const uint64_t nonce[2], uint64_t seque
 /** The only answer that waits is this refusal, for who is elsewhere. */
 static void expect_refusal(uint64_t session, const uint64_t nonce[2], enum qr_error status)
 {
-	const struct dp_reply *reply = &rig->core->replies[rig->core->reply_head];
+	const struct dp_reply *reply = &rig->core->clients.replies[rig->core->clients.reply_head];
 	const struct dp_address to = ELSEWHERE;
 
-	assert_int_equal(rig->core->reply_count, 1);
+	assert_int_equal(rig->core->clients.reply_count, 1);
 	assert_int_equal(reply->kind, DP_REPLY_CHUNK);
 	assert_int_equal(reply->chunk.status, status);
 	assert_int_equal(reply->chunk.session, session);
@@ -106,7 +106,7 @@ static void expect_refusal(uint64_t session, const uint64_t nonce[2], enum qr_er
 	assert_int_equal(reply->chunk.owner, wire_session_owner(nonce));
 	assert_true(dp_address_is_same(&reply->to, &to));
 	rig_drain(rig);
-	assert_int_equal(rig->core->reply_count, 0);
+	assert_int_equal(rig->core->clients.reply_count, 0);
 }
 
 static void expect_answers_here(uint64_t session)

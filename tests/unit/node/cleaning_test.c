@@ -256,10 +256,10 @@ static void only_names_of_transactors_expire_while_there_is_room(void **state)
 static struct wire_cursor_reply ask(struct wire_cursor request, struct dp_address from)
 {
 	request.seen = group()->partition->applied;
-	rig->core->reply_head = rig->core->reply_count = 0;
+	rig->core->clients.reply_head = rig->core->clients.reply_count = 0;
 	dp_cursors_request(rig->core, group(), &request, from);
-	assert_int_equal(rig->core->reply_count, 1);
-	return rig->core->replies[0].cursor;
+	assert_int_equal(rig->core->clients.reply_count, 1);
+	return rig->core->clients.replies[0].cursor;
 }
 
 static void only_gateways_use_an_offset_beyond_the_end(void **state)
@@ -291,7 +291,7 @@ static void one_subject_leaves_room_for_others(void **state)
 
 		slot->cursor.creator = 7;
 	}
-	rig->core->guard.channels = channels;
+	rig->core->edge.guard.channels = channels;
 	assert_int_equal(ask(request, (struct dp_address){.channel = 1}).status, QR_TOO_LARGE);
 	assert_int_equal(find_room(), QR_OK);
 }

@@ -55,10 +55,10 @@ static void an_answer_that_waits_keeps_the_core_awake(void **state)
 {
 	(void)state;
 	read_at_the_end(0);
-	assert_int_equal(rig->core->reply_count, 1);
+	assert_int_equal(rig->core->clients.reply_count, 1);
 	assert_true(dp_core_next_deadline(rig->core) <= rig->now_ns);
 	rig_turn(rig, RIG_TX_MAX);
-	assert_int_equal(rig->core->reply_count, 0);
+	assert_int_equal(rig->core->clients.reply_count, 0);
 	assert_true(dp_core_next_deadline(rig->core) > rig->now_ns);
 }
 

@@ -68,8 +68,8 @@ static enum qr_error offer(enum wire_chunk_kind kind, struct qr_span body)
 	wire_put_chunk(&writer, group()->config.group, &chunk);
 	qr_write_bytes(&writer, body.data, body.size_bytes);
 	rig_send(rig, 0, &writer);
-	if (rig->core->reply_count != 0) {
-		status = rig->core->replies[rig->core->reply_head].chunk.status;
+	if (rig->core->clients.reply_count != 0) {
+		status = rig->core->clients.replies[rig->core->clients.reply_head].chunk.status;
 		rig_drain(rig);
 	}
 	assert_true(store_entry_is_open(group()->log) == (status == QR_OK));
@@ -145,10 +145,11 @@ static void an_outdated_client_gets_times_but_no_records(void **state)
 			wire_put_read(&writer, group()->config.group,
 				      &(struct wire_read){.request = 1, .max_bytes = max_bytes});
 		rig_send(rig, 0, &writer);
-		assert_int_equal(rig->core->read_count, max_bytes == 0);
-		assert_int_equal(rig->core->reply_count, max_bytes != 0);
+		assert_int_equal(rig->core->clients.read_count, max_bytes == 0);
+		assert_int_equal(rig->core->clients.reply_count, max_bytes != 0);
 		if (max_bytes != 0)
-			assert_int_equal(rig->core->replies[rig->core->reply_head].records.status,
+			assert_int_equal(rig->core->clients.replies[rig->core->clients.reply_head]
+						 .records.status,
 					 QR_VERSION);
 		rig_drain(rig);
 	}
@@ -253,7 +254,7 @@ static uint32_t hold_reads(uint32_t count, uint32_t wait_ms)
 		wire_put_read(&writer, group()->config.group, &read);
 		rig_send(rig, 0, &writer);
 	}
-	return rig->core->read_count + rig->core->parked.count;
+	return rig->core->clients.read_count + rig->core->clients.parked.count;
 }
 
 static void parked_reads_end_with_a_record_or_with_their_time(void **state)
@@ -262,7 +263,7 @@ static void parked_reads_end_with_a_record_or_with_their_time(void **state)
 
 	(void)state;
 	assert_int_equal(hold_reads(most + 1, 1), most);
-	assert_int_equal(rig->core->reply_count, 1); /* BUSY */
+	assert_int_equal(rig->core->clients.reply_count, 1); /* BUSY */
 	rig_drain(rig);
 	peer_agree(rig);
 	assert_int_equal(hold_reads(0, 0), 0);

@@ -169,7 +169,7 @@ static bool is_admitted(const struct door_datagram *datagram, struct dp_address 
 	struct qr_reader messages;
 	struct dp_peer *sender;
 
-	door.rig->core->guard.greeting_count = 0;
+	door.rig->core->edge.guard.greeting_count = 0;
 	return dp_admit(door.rig->core, (struct qr_span){datagram->bytes, datagram->size_bytes},
 			&from, &sender, &messages);
 }
@@ -396,11 +396,11 @@ static void what_waits_for_a_client_does_not_leave_after_its_revocation(void **s
 	(void)state;
 	dp_core_receive(door.rig->core, (struct qr_span){question.bytes, question.size_bytes},
 			ann.address, door.rig->now_ns);
-	assert_int_equal(door.rig->core->reply_count, 1);
+	assert_int_equal(door.rig->core->clients.reply_count, 1);
 	seal_policy_revoke(&door.security.policy, NULL, 5);
 	door.security.version++;
 	assert_int_equal(door_turn(&door).size_bytes, 0);
-	assert_int_equal(door.rig->core->reply_count, 0);
+	assert_int_equal(door.rig->core->clients.reply_count, 0);
 }
 
 static void a_recording_is_of_no_use_after_the_channel_was_forgotten(void **state)
@@ -481,7 +481,7 @@ static uint32_t reads_of(const struct door_client *client, qr_group group)
 	uint32_t count = 0;
 
 	for (uint32_t r = 0; r < DP_READS_MAX; r++) {
-		const struct dp_read *read = &door.rig->core->reads[r];
+		const struct dp_read *read = &door.rig->core->clients.reads[r];
 
 		count += read->used && read->group->config.group == group &&
 			 read->to.channel == (uint32_t)client->handshake.channel;

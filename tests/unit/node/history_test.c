@@ -50,8 +50,8 @@ static void begin(struct qr_history history)
 	assert_non_null(rig);
 	memset(rig, 0, size_bytes);
 	rig = rig_create(rig);
-	rig->core->history.own = rig->published.history = history;
-	rig->core->history.news.origin = history.origin;
+	rig->core->cluster.history.own = rig->published.history = history;
+	rig->core->cluster.history.news.origin = history.origin;
 	introductions = 0;
 	turn();
 }
@@ -223,13 +223,13 @@ static void introductions_never_move_a_core_to_another_history(void **state)
 	for (unsigned round = 0; round < 24; round++) {
 		begin(all[round % 6]);
 		for (unsigned step = 0; step < 12; step++) {
-			const struct qr_history before = rig->core->history.own;
+			const struct qr_history before = rig->core->cluster.history.own;
 
 			(void)meet(qr_prng_next(&prng) % 2 != 0 ? 1 : 3,
 				   all[qr_prng_next(&prng) % 6]);
-			assert_int_equal(rig->core->history.own.origin, before.origin);
+			assert_int_equal(rig->core->cluster.history.own.origin, before.origin);
 			assert_true(qr_history_is_open(&before) ||
-				    rig->core->history.own.id == before.id);
+				    rig->core->cluster.history.own.id == before.id);
 		}
 	}
 }

@@ -89,7 +89,7 @@ static void read_at_the_end(void)
 	wire_put_read(&writer, GROUP, &read);
 	rig_send(rig, 0, &writer);
 	rig_turn(rig, RIG_TX_MAX);
-	assert_int_equal(rig->core->reply_count, 1);
+	assert_int_equal(rig->core->clients.reply_count, 1);
 }
 
 static void a_snapshot_takes_the_place_of_the_log(void **state)
@@ -115,7 +115,7 @@ static void a_reader_at_the_end_is_told_so_while_the_log_goes(void **state)
 	give();
 	assert_int_equal(rig_group(rig, GROUP - 1)->phase, DP_PHASE_SILENT);
 	rig_turn(rig, RIG_TX_MAX); /* judged as it leaves: node_check.c */
-	assert_int_equal(rig->core->reply_count, 0);
+	assert_int_equal(rig->core->clients.reply_count, 0);
 }
 
 int main(void)

@@ -180,7 +180,7 @@ static void calm_down(void)
 		run(TIMEOUT_STEPS);
 		steps += TIMEOUT_STEPS;
 		assert_true(steps < PATIENCE_STEPS);
-	} while (!is_calm() || nodes[1].core->sweep_left != 0);
+	} while (!is_calm() || nodes[1].core->shared.sweep_left != 0);
 	sent_bytes = 0;
 	run(10 * TIMEOUT_STEPS);
 	assert_in_range(sent_bytes, 1, 200 * GROUPS);

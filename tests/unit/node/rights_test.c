@@ -26,7 +26,7 @@ static void start(unsigned rights, bool holds_key)
 	group = rig_group(rig, 0);
 	assert_true(rights == 0 || seal_ticket_grant(&ticket, "*", rights));
 	channels[1] = (struct dp_caller){.subject = 7, .guest.ticket = ticket};
-	rig->core->guard.channels = channels;
+	rig->core->edge.guard.channels = channels;
 }
 
 /** Append a chunk that has only this header. */
@@ -107,7 +107,7 @@ static void only_a_holder_of_the_key_relays_a_lease(void **state)
 	for (int holds_key = 0; holds_key <= 1; holds_key++) {
 		start(SEAL_READ | SEAL_GROUP, holds_key);
 		dp_coordinator_heartbeat(rig->core, group, &heartbeat, from);
-		assert_int_equal(rig->core->coordinator.leases.count, holds_key);
+		assert_int_equal(rig->core->clients.coordinator.leases.count, holds_key);
 	}
 }
 

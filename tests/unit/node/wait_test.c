@@ -203,7 +203,7 @@ static void a_replica_without_a_leader_declines(void **state)
 		rig_drain(rig);
 	}
 	assert_int_equal(wait_as(1, 2).declined, 3);
-	assert_int_equal(rig->core->waits.waiter_end, 0);
+	assert_int_equal(rig->core->clients.waits.waiter_end, 0);
 }
 
 static void a_full_table_refuses_newcomers_and_tells_all_others(void **state)
@@ -223,9 +223,10 @@ static void an_expired_waiter_is_not_told_and_leaves_nothing_to_its_successor(vo
 	(void)state;
 	(void)wait_as(1, 2);
 	(void)wait_as(2, 2);
-	rig->core->waits.waiters[0].until_ns = rig->core->waits.waiters[1].until_ns = rig->now_ns;
+	rig->core->clients.waits.waiters[0].until_ns =
+		rig->core->clients.waits.waiters[1].until_ns = rig->now_ns;
 	(void)wait_as(3, 1);
-	assert_int_equal(rig->core->waits.waiter_end, 2);
+	assert_int_equal(rig->core->clients.waits.waiter_end, 2);
 	propose(0, 10);
 	propose(1, 10);
 	acknowledge(0);

@@ -269,9 +269,9 @@ static void what_the_node_drops_is_sent_again(void **state)
 	(void)state;
 	start(7, usual, 500 * KIB, true);
 	lanes[0].goal = 1;
-	while (net->core->parts.count == 0)
+	while (net->core->clients.parts.count == 0)
 		feed();
-	dp_parts_forget(&net->core->parts, 1);
+	dp_parts_forget(&net->core->clients.parts, 1);
 	while (lanes[0].answered == 0)
 		feed();
 	assert_int_equal(dp_client_stats(net->clients[0])->retransmits, 1);
