@@ -58,7 +58,7 @@ def backup(nodes):
       wait_packed(nodes, node)
     shutil.copyfileobj(process.stdout, file)
   equal(process.returncode, 0, "the backup's exit status")
-  check(os.path.getsize(saved) > 2560 * BLOCK, "the backup is too short")
+  check(os.path.getsize(saved) > 64 * BLOCK, "the backup fits the pipe, so it did not wait")
   nodes.quorate_log("restore", saved, restored, "--node", "1")
   nodes.quorate_log("diff", nodes.data(1) + ".plain", restored)
 
