@@ -20,7 +20,7 @@ from ._member import Member, Notice
 from ._native import UNDECIDED_FN, Setting, to_ns, to_text, to_unsigned
 from ._postgres import Database
 from ._producer import Producer
-from ._pump import Pump, block
+from ._pump import AnyResource, Pump, Resource, block
 from ._transactor import State, Transactor, Undecided
 
 
@@ -45,11 +45,7 @@ class Client:
     if endpoints == "":  # as from an unset variable; the library would search, and might find another cluster
       raise ConfigError("endpoints is empty: give HOST:PORT, or omit it to find the cluster as the CLI does")
     named: dict[str, Setting] = {name: value for name, value in (("endpoints", endpoints), ("cluster", cluster)) if value is not None}
-    self._producers: weakref.WeakValueDictionary[int, Producer] = weakref.WeakValueDictionary()
-    self._members: weakref.WeakValueDictionary[int, Member] = weakref.WeakValueDictionary()
-    self._transactors: weakref.WeakValueDictionary[int, Transactor] = weakref.WeakValueDictionary()
-    self._elections: weakref.WeakValueDictionary[int, Election] = weakref.WeakValueDictionary()
-    self._machines: weakref.WeakValueDictionary[int, Machine[Any]] = weakref.WeakValueDictionary()
+    self._resources: weakref.WeakValueDictionary[int, Resource] = weakref.WeakValueDictionary()
     self._closing = False
     self._pump = pump = kind({to_text(name, name): to_text(name, value) for name, value in (named | settings).items()})
     weakref.finalize(self, pump.stop, False).atexit = False
@@ -60,6 +56,11 @@ class Client:
       raise
     _clients[id(self)] = self
 
+  def _adopt(self, resource: AnyResource) -> AnyResource:
+    """Close the resource when the client closes."""
+    self._resources[id(resource)] = resource
+    return resource
+
   def producer(self, log: str, **settings: Setting) -> Producer:
     """Open a producer for all partitions of a log. `settings` are those of quorate_writer_open, except `results`."""
     return block(self._open_producer(log, settings))
@@ -69,7 +70,7 @@ class Client:
       raise ConfigError("results is not a setting here: use the Delivery that send returns")
     producer = Producer(self, self._pump, log, {**settings, "results": "all"})
     await producer._open()
-    self._producers[id(producer)] = producer
+    self._adopt(producer)
     if self._closing:  # in another thread, which may have missed this producer
       raise UsageError("the client is closed: open a new one")
     return producer
@@ -115,8 +116,7 @@ class Client:
     named |= {"group": group, "commit": commit, "lease_ms": None if lease is None else _to_ms("lease", lease)}
     member = Member(self, self._pump, log, {**named, **settings}, on_notice)
     await member._open()
-    self._members[id(member)] = member
-    return member
+    return self._adopt(member)
 
   def offsets(self, log: str) -> dict[int, range]:
     """By partition: the offsets of the records that the log has now."""
@@ -140,23 +140,17 @@ class Client:
       settings["timeout_ms"] = _to_ms("timeout", timeout)
     if name == "":  # the library would read that as no name, and fence nobody
       raise ConfigError("name is empty: give a name such as 'billing-1'")
-    transactor = Transactor(self, self._pump, {"name": name, "name_log": name_log, **settings})
-    self._transactors[id(transactor)] = transactor
-    return transactor
+    return self._adopt(Transactor(self, self._pump, {"name": name, "name_log": name_log, **settings}))
 
   def election(self, log: str, *, name: str | None = None, lease: float | None = None) -> Election:
     """Join the election of a log with one partition. A holder whose process is silent for `lease` seconds is replaced."""
-    election = Election(self, self._pump, log, {"name": name, "lease_ms": None if lease is None else _to_ms("lease", lease)})
-    self._elections[id(election)] = election
-    return election
+    return self._adopt(Election(self, self._pump, log, {"name": name, "lease_ms": None if lease is None else _to_ms("lease", lease)}))
 
   def machine(self, log: str, state: S, *, name: str | None = None, lease: float | None = None, candidate: bool = True,
               snapshot_bytes: int | None = None) -> Machine[S]:
     """Run an instance of the state machine in a log with three partitions. `state` must be the initial one, and only the machine may use it from now on."""
     settings = {"name": name, "lease_ms": None if lease is None else _to_ms("lease", lease), "candidate": candidate, "snapshot_bytes": snapshot_bytes}
-    machine = Machine(self, self._pump, log, state, settings)
-    self._machines[id(machine)] = machine
-    return machine
+    return self._adopt(Machine(self, self._pump, log, state, settings))
 
   def outcome(self, id: str, timeout: float | None = None) -> State:
     """The final outcome of a transaction: COMMITTED, ABORTED or FORGOTTEN. This call decides an undecided transaction."""
@@ -225,21 +219,12 @@ class Client:
     self._closing = True
     stack = contextlib.AsyncExitStack()  # it runs every step, last first, even if one raises
     stack.push_async_callback(self._pump.close)
-    for election_reference in self._elections.valuerefs():
-      if election := election_reference():
-        stack.push_async_callback(election._close)
-    for member_reference in self._members.valuerefs():
-      if member := member_reference():
-        stack.push_async_exit(member._close_beside)
-    for reference in self._producers.valuerefs():
-      if producer := reference():
-        stack.push_async_exit(producer._exit)
-    for transactor_reference in self._transactors.valuerefs():
-      if transactor := transactor_reference():
-        stack.push_async_callback(transactor._close)
-    for machine_reference in self._machines.valuerefs():
-      if machine := machine_reference():
-        stack.push_async_callback(machine._close)
+    resources = [reference() for reference in self._resources.valuerefs()]
+    categories: tuple[type[Resource], ...] = (Election, Member, Producer, Transactor, Machine)
+    for category in categories:
+      for resource in resources:
+        if isinstance(resource, category):
+          stack.push_async_exit(resource._close_beside)
     await stack.__aexit__(kind, error, traceback)
 
 

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from . import _native
 from ._errors import Code, Timeout
 from ._native import Setting
-from ._pump import Handle, Pump
+from ._pump import Pump, Resource
 
 BATCH_RECORDS = 512
 
@@ -62,7 +62,7 @@ def _to_headers(address: int, count: int) -> tuple[tuple[str, bytes], ...]:
   return tuple((string_at(name, name_bytes).decode("utf-8", "surrogateescape"), string_at(value, value_bytes)) for name, name_bytes, value, value_bytes in rows)
 
 
-class Consumer:
+class Consumer(Resource):
   """Comes from Client.consumer, and is an iterator of records. Threads that share it each get different records."""
 
   _read_ahead = BATCH_RECORDS  # of the iterator
@@ -70,8 +70,7 @@ class Consumer:
   def __init__(self, client: object, pump: Pump, log: str, settings: Mapping[str, Setting]) -> None:
     self.log = log
     self.log_id = 0  # a new log of the same name has another id
-    self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
-    self._handle = Handle(self._library.quorate_consumer_close)
+    super().__init__(client, pump, pump.library.quorate_consumer_close)
     self._consumer = self._handle.pointer
     self._ready: Iterator[Record] = iter([])  # `for` and `*` take from it without a call, after which Ctrl-C could drop what they took
     self._batch: list[Record] = []  # what _ready iterates over
@@ -127,15 +126,6 @@ class Consumer:
     """A thread that waits for a record gets a UsageError."""
     self._pump.release(self._handle)
 
-  def __enter__(self) -> "Consumer":
-    return self
-
-  def __exit__(self, *_: object) -> None:
-    self.close()
-
-  def __del__(self) -> None:
-    self._drop()
-
   async def _open(self) -> None:
     try:
       await self._pump.wait(self._handle, self._check_ready)
@@ -143,10 +133,6 @@ class Consumer:
     except BaseException:
       self._drop()
       raise
-
-  def _drop(self) -> None:
-    """Close without waiting."""
-    self._pump.release(self._handle)
 
   def _await_records(self, most: int, timeout: float | None) -> None:
     with contextlib.suppress(Timeout):

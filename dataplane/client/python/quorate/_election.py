@@ -11,7 +11,7 @@ from . import _native
 from ._errors import Error, Timeout
 from ._native import Setting
 from ._producer import Fence
-from ._pump import Handle, Pump, block
+from ._pump import Pump, Resource, block
 
 RESIGN_S = 1.0  # then the lease expires by itself
 
@@ -22,13 +22,12 @@ class Holder(NamedTuple):
   lease: float  # in seconds
 
 
-class Election:
+class Election(Resource):
   """Comes from Client.election. Closing it resigns."""
 
   def __init__(self, client: object, pump: Pump, log: str, settings: Mapping[str, Setting]) -> None:
     self.log = log
-    self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
-    self._handle = Handle(self._library.quorate_election_close)
+    super().__init__(client, pump, pump.library.quorate_election_close)
     self._election = self._handle.pointer
     pump.call(None, lambda: self._library.quorate_election_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._election)))
 
@@ -67,15 +66,6 @@ class Election:
 
   def close(self) -> None:
     block(self._close())
-
-  def __enter__(self) -> "Election":
-    return self
-
-  def __exit__(self, *_: object) -> None:
-    self.close()
-
-  def __del__(self) -> None:
-    self._pump.release(self._handle)
 
   async def _campaign(self, timeout: float | None) -> Fence:
     epoch, end = c_uint64(), c_uint64()

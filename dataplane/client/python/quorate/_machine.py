@@ -22,7 +22,7 @@ from . import _native
 from ._errors import Aborted, Error, UsageError, error_of
 from ._native import Data, Setting, to_bytes, to_text, to_unsigned
 from ._producer import Headers, _fill
-from ._pump import AGAIN, Handle, Pump, T, block, timeout_error
+from ._pump import AGAIN, Pump, Resource, T, block, timeout_error
 
 APPLY, TIMER, DUPLICATE, FAILED, SYNCED, SAVE, LOAD, ELECTED, DEPOSED, WARNING = range(1, 11)
 LEAVE_S = 2.0  # then the leases expire by themselves
@@ -146,13 +146,12 @@ class _Snapshot(io.RawIOBase):
       raise
 
 
-class Machine(Generic[S]):
+class Machine(Resource, Generic[S]):
   """Comes from Client.machine. It runs until it is closed, or until an error ends it."""
 
   def __init__(self, client: object, pump: Pump, log: str, state: S, settings: Mapping[str, Setting]) -> None:
-    self.log = log
-    self._client, self._pump, self._library, self._state = client, pump, pump.library, state  # the reference keeps the client open
-    self._handle = Handle(self._library.quorate_machine_close)
+    super().__init__(client, pump, pump.library.quorate_machine_close)
+    self.log, self._state = log, state
     self._commands: dict[int, Outcome[Any]] = {}  # by ticket
     self._reads: collections.deque[tuple[Callable[[S], Any], Outcome[Any]]] = collections.deque()
     self._context: Context | None = None
@@ -201,12 +200,6 @@ class Machine(Generic[S]):
   def close(self) -> None:
     """Publish the remaining outputs, and resign. Commands without a result may still apply."""
     block(self._close())
-
-  def __enter__(self) -> "Machine[S]":
-    return self
-
-  def __exit__(self, *_: object) -> None:
-    self.close()
 
   def _call(self, name: str, *arguments: object) -> None:
     function = getattr(self._library, f"quorate_machine_{name}")

@@ -59,9 +59,6 @@ class Member(Consumer):
     """Commit the marks, and leave the group. This marks nothing, because it may follow a failure to process the last record."""
     block(self._close(timeout))
 
-  def __enter__(self) -> "Member":
-    return self
-
   def __exit__(self, kind: Any = None, *_: object) -> None:
     block(self._exit(kind))
 
@@ -73,7 +70,7 @@ class Member(Consumer):
     self._pump.call(self._handle, self._mark_taken)
     await self._pump.wait(self._handle, lambda: self._library.quorate_consumer_commit(self._consumer, 0), timeout)
 
-  async def _close(self, timeout: float | None) -> None:
+  async def _close(self, timeout: float | None = None) -> None:
     try:
       with contextlib.suppress(Fenced):  # the next member has those records
         await self._pump.wait(self._handle, lambda: self._library.quorate_consumer_leave(self._consumer, 0), timeout)

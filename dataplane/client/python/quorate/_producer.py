@@ -13,7 +13,7 @@ from typing import Any, NamedTuple, TypeVar, Union
 from . import _native
 from ._errors import ConfigError, Error, NotFound, Timeout, UsageError, error_of
 from ._native import Data, Setting, to_bytes
-from ._pump import AGAIN, Handle, Pump, block, is_interruption
+from ._pump import AGAIN, Handle, Pump, Resource, block, is_interruption
 
 Headers = Union[Mapping[str, Data], Iterable[tuple[str, Data]]]
 Failure = tuple[int, str, bool, int]  # the arguments of error_of
@@ -82,13 +82,12 @@ class Delivery:
         raise
 
 
-class Producer:
+class Producer(Resource):
   """Comes from Client.producer. Records with the same key keep their order."""
 
   def __init__(self, client: object, pump: Pump, log: str, settings: Mapping[str, Setting]) -> None:
     self.log = log
-    self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
-    self._handle = Handle(self._library.quorate_writer_close)
+    super().__init__(client, pump, pump.library.quorate_writer_close)
     self._writer = self._handle.pointer
     self._pending: dict[int, Delivery] = {}
     self._sequence = 0  # of the next record
@@ -152,12 +151,6 @@ class Producer:
     """Refuse further records, flush, and close. Raise an error if a record has failed, or if the timeout makes it abandon one."""
     block(self._close(timeout))
 
-  def __enter__(self) -> "Producer":
-    return self
-
-  def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-    block(self._exit(kind))
-
   def __del__(self) -> None:
     if self._failure and self._pump.is_open(self._handle):
       _warn("records for log %r failed, and the producer was never closed: %s", self.log, self._failure[1])
@@ -175,7 +168,7 @@ class Producer:
     if failure := self._failure:
       raise error_of(*failure)
 
-  async def _close(self, timeout: float | None) -> None:
+  async def _close(self, timeout: float | None = None) -> None:
     if not self._pump.is_open(self._handle):
       return
     self._closing = True
@@ -196,7 +189,7 @@ class Producer:
     if self._failure:
       raise error_of(*self._failure)
 
-  async def _exit(self, kind: type[BaseException] | None, *_: object) -> None:
+  async def _close_beside(self, kind: type[BaseException] | None, *_: object) -> None:
     if not is_interruption(kind):
       return await self._close(None)
     try:

@@ -28,6 +28,7 @@ from ._native import check, library, reason
 AGAIN = int(Code.AGAIN)
 STOP_S = 2.0  # the thread cannot end while a signal handler that closes the client holds the lock
 T = TypeVar("T")
+AnyResource = TypeVar("AnyResource", bound="Resource")
 
 
 def block(steps: Coroutine[Any, Any, T]) -> T:
@@ -59,6 +60,34 @@ class Handle:
     self.pointer = c_void_p()
     self.free = free
     self.closed = False
+
+
+class Resource:
+  """Owns one handle. A `with` block closes it."""
+
+  def __init__(self, client: object, pump: Pump, free: Callable[[c_void_p], None]) -> None:
+    self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
+    self._handle = Handle(free)
+
+  def __enter__(self: AnyResource) -> AnyResource:
+    return self
+
+  def __exit__(self, kind: type[BaseException] | None = None, *_: object) -> None:
+    block(self._close_beside(kind))
+
+  def __del__(self) -> None:
+    self._drop()
+
+  def _drop(self) -> None:
+    """Close without waiting."""
+    self._pump.release(self._handle)
+
+  async def _close(self) -> None:
+    self._drop()
+
+  async def _close_beside(self, kind: type[BaseException] | None, *_: object) -> None:
+    """Close at the end of this object's or its client's `with` block. `kind` is the class of the exception that ends the block."""
+    await self._close()
 
 
 class Pump:

@@ -20,7 +20,7 @@ from ._member import Member
 from ._native import Data, Setting, to_text, to_unsigned
 from ._postgres import Database
 from ._producer import Headers, _fill
-from ._pump import AGAIN, Handle, Pump, block
+from ._pump import AGAIN, Pump, Resource, block
 
 SETTLE_S = 1.0
 _warn = logging.getLogger("quorate").warning
@@ -65,12 +65,11 @@ class Undecided(NamedTuple):
                _known(raw.offset), raw.end, raw.age_ns / 1e9)
 
 
-class Transactor:
+class Transactor(Resource):
   """Comes from Client.transactor, and runs one transaction at a time. Give each thread its own."""
 
   def __init__(self, client: object, pump: Pump, settings: Mapping[str, Setting]) -> None:
-    self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
-    self._handle = Handle(self._library.quorate_transactor_close)
+    super().__init__(client, pump, pump.library.quorate_transactor_close)
     self._running: weakref.WeakSet[Transaction] = weakref.WeakSet()  # at most one
     self._enlisting: Transaction | None = None  # a dropped transaction must not leave its statements to the next one
     pump.call(None, lambda: self._library.quorate_transactor_open(pump.client, _native.to_list(settings), byref(self._handle.pointer)))
@@ -93,15 +92,6 @@ class Transactor:
   def close(self) -> None:
     """Abort an open transaction, and wait up to a second until all partitions know the outcomes. The nodes finish the rest."""
     block(self._close())
-
-  def __enter__(self) -> "Transactor":
-    return self
-
-  def __exit__(self, *_: object) -> None:
-    self.close()
-
-  def __del__(self) -> None:
-    self._pump.release(self._handle)
 
   async def _close(self) -> None:
     try:
