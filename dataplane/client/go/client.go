@@ -138,6 +138,18 @@ func (c *Client) call(ctx context.Context, closed *bool, attempt func() C.int) e
 	return ctx.Err()
 }
 
+// callWithSettings is call for an attempt that takes a log's name and settings, as quorate_writer_open does.
+func (c *Client) callWithSettings(ctx context.Context, closed *bool, log string, options []Option, attempt func(log *C.char, settings **C.char) C.int) error {
+	return withTexts(log, options, func(texts []*C.char) error {
+		return c.call(ctx, closed, func() C.int { return attempt(texts[0], &texts[1]) })
+	})
+}
+
+// now runs a step under the lock. It fails only if the client has stopped, or if *closed is true.
+func (c *Client) now(closed *bool, step func()) error {
+	return c.call(context.Background(), closed, func() C.int { step(); return C.QUORATE_OK })
+}
+
 // try returns either a channel to wait for, or the result.
 func (c *Client) try(closed *bool, attempt func() C.int) (<-chan struct{}, error) {
 	c.lock.Lock()

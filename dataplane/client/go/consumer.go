@@ -39,8 +39,8 @@ func (c *Client) Consumer(ctx context.Context, log string, options ...Option) (*
 	r.fetched[0].size = C.sizeof_struct_quorate_record
 	var handle *C.struct_quorate_consumer
 	r.member, options = memberOf(options)
-	err := withTexts(log, options, func(texts []*C.char) error {
-		return c.call(ctx, nil, func() C.int { return C.quorate_consumer_open(c.handle, texts[0], &texts[1], &handle) })
+	err := c.callWithSettings(ctx, nil, log, options, func(log *C.char, settings **C.char) C.int {
+		return C.quorate_consumer_open(c.handle, log, settings, &handle)
 	})
 	if err != nil {
 		return nil, err
@@ -129,10 +129,7 @@ func (r *Consumer) Positions() (positions []Position, err error) {
 
 // Bookmark returns the Positions together with the id of their log.
 func (r *Consumer) Bookmark() (bookmark Bookmark, err error) {
-	err = r.client.call(context.Background(), &r.closed, func() C.int {
-		bookmark.LogID = uint64(C.quorate_consumer_log_id(r.handle))
-		return C.QUORATE_OK
-	})
+	err = r.client.now(&r.closed, func() { bookmark.LogID = uint64(C.quorate_consumer_log_id(r.handle)) })
 	if err == nil {
 		bookmark.Positions, err = r.Positions()
 	}
@@ -152,11 +149,10 @@ func (r *Consumer) Close() {
 }
 
 func (r *Consumer) release() {
-	_ = r.client.call(context.Background(), &r.closed, func() C.int { // it fails only if already closed
+	_ = r.client.now(&r.closed, func() { // it fails only if already closed
 		C.quorate_consumer_close(r.handle)
 		r.closed = true
 		delete(r.client.members, r)
 		r.client.wakeCallers()
-		return C.QUORATE_OK
 	})
 }

@@ -30,14 +30,12 @@ type Holder struct {
 func (c *Client) Election(ctx context.Context, log string, options ...Option) (*Election, error) {
 	e := &Election{client: c}
 	var handle *C.struct_quorate_election
-	err := withTexts(log, options, func(texts []*C.char) error {
-		return c.call(ctx, &c.closing, func() C.int {
-			code := C.quorate_election_open(c.handle, texts[0], &texts[1], &handle)
-			if code == C.QUORATE_OK {
-				e.handle, c.elections[e] = handle, struct{}{}
-			}
-			return code
-		})
+	err := c.callWithSettings(ctx, &c.closing, log, options, func(log *C.char, settings **C.char) C.int {
+		code := C.quorate_election_open(c.handle, log, settings, &handle)
+		if code == C.QUORATE_OK {
+			e.handle, c.elections[e] = handle, struct{}{}
+		}
+		return code
 	})
 	if err != nil {
 		return nil, err
@@ -64,10 +62,7 @@ func (e *Election) Campaign(ctx context.Context) (Fence, error) {
 
 // Left is how long this candidate still holds the lease; 0 if it does not.
 func (e *Election) Left() (left time.Duration) {
-	e.client.try(&e.closed, func() C.int {
-		left = time.Duration(C.quorate_election_left_ns(e.handle))
-		return C.QUORATE_OK
-	})
+	e.client.now(&e.closed, func() { left = time.Duration(C.quorate_election_left_ns(e.handle)) })
 	return left
 }
 
@@ -75,7 +70,7 @@ func (e *Election) Left() (left time.Duration) {
 func (e *Election) WhileElected(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(parent)
 	var epoch C.uint64_t
-	e.client.try(&e.closed, func() C.int { epoch = e.epoch; return C.QUORATE_OK })
+	e.client.now(&e.closed, func() { epoch = e.epoch })
 	if e.Left() == 0 {
 		cancel()
 	}
@@ -116,11 +111,10 @@ func (e *Election) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), resignLimit)
 	defer cancel()
 	e.Resign(ctx)
-	e.client.try(&e.closed, func() C.int {
+	e.client.now(&e.closed, func() {
 		C.quorate_election_close(e.handle)
 		e.closed = true
 		delete(e.client.elections, e)
 		e.client.wakeCallers()
-		return C.QUORATE_OK
 	})
 }

@@ -81,15 +81,13 @@ func (c *Client) Machine(ctx context.Context, log string, state StateMachine, op
 	running, stop := context.WithCancel(context.Background())
 	m := &Machine{client: c, log: log, state: state, stateLock: make(chan struct{}, 1), stop: stop, done: make(chan struct{}),
 		commands: map[C.uint64_t]*Result{}, syncs: map[C.uint64_t]*Result{}}
-	err := withTexts(log, options, func(texts []*C.char) error {
-		return c.call(ctx, &c.closing, func() C.int {
-			var handle *C.struct_quorate_machine
-			code := C.quorate_machine_open(c.handle, texts[0], &texts[1], &handle)
-			if code == C.QUORATE_OK {
-				m.handle, c.machines[m] = handle, struct{}{}
-			}
-			return code
-		})
+	err := c.callWithSettings(ctx, &c.closing, log, options, func(log *C.char, settings **C.char) C.int {
+		var handle *C.struct_quorate_machine
+		code := C.quorate_machine_open(c.handle, log, settings, &handle)
+		if code == C.QUORATE_OK {
+			m.handle, c.machines[m] = handle, struct{}{}
+		}
+		return code
 	})
 	if err != nil {
 		stop()

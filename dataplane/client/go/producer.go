@@ -80,15 +80,13 @@ func (c *Client) Producer(ctx context.Context, log string, options ...Option) (*
 	p.results = make([]C.struct_quorate_result, 1024)
 	p.results[0].size = C.sizeof_struct_quorate_result
 	options = append(options[:len(options):len(options)], Set("results", "all"))
-	err := withTexts(log, options, func(texts []*C.char) error {
-		return c.call(ctx, &c.closing, func() C.int {
-			var handle *C.struct_quorate_writer
-			code := C.quorate_writer_open(c.handle, texts[0], &texts[1], &handle)
-			if code == C.QUORATE_OK {
-				p.handle, c.producers[p] = handle, struct{}{}
-			}
-			return code
-		})
+	err := c.callWithSettings(ctx, &c.closing, log, options, func(log *C.char, settings **C.char) C.int {
+		var handle *C.struct_quorate_writer
+		code := C.quorate_writer_open(c.handle, log, settings, &handle)
+		if code == C.QUORATE_OK {
+			p.handle, c.producers[p] = handle, struct{}{}
+		}
+		return code
 	})
 	if err != nil {
 		return nil, err
@@ -166,10 +164,9 @@ func (p *Producer) Flush(ctx context.Context) error {
 
 // Resume accepts the failures so far, and lets failed partitions take records again.
 func (p *Producer) Resume() error {
-	return p.client.call(context.Background(), &p.closing, func() C.int {
+	return p.client.now(&p.closing, func() {
 		C.quorate_writer_resume(p.handle)
 		p.failure = nil
-		return C.QUORATE_OK
 	})
 }
 

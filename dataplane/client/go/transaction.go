@@ -57,15 +57,13 @@ func Name(name, log string) Option {
 // Timeout limits a transaction that streams its records.
 func (c *Client) Transactor(ctx context.Context, options ...Option) (*Transactor, error) {
 	t := &Transactor{client: c}
-	err := withTexts("", options, func(texts []*C.char) error {
-		return c.call(ctx, &c.closing, func() C.int {
-			var handle *C.struct_quorate_transactor
-			code := C.quorate_transactor_open(c.handle, &texts[1], &handle)
-			if code == C.QUORATE_OK {
-				t.handle, c.transactors[t] = handle, struct{}{}
-			}
-			return code
-		})
+	err := c.callWithSettings(ctx, &c.closing, "", options, func(_ *C.char, settings **C.char) C.int {
+		var handle *C.struct_quorate_transactor
+		code := C.quorate_transactor_open(c.handle, settings, &handle)
+		if code == C.QUORATE_OK {
+			t.handle, c.transactors[t] = handle, struct{}{}
+		}
+		return code
 	})
 	if err != nil {
 		return nil, err
@@ -96,23 +94,17 @@ func (t *Transactor) Begin(ctx context.Context) (*Transaction, error) {
 // Close aborts an open transaction, and waits up to a second until all partitions know the
 // outcomes. The nodes finish the rest.
 func (t *Transactor) Close(ctx context.Context) {
-	if t.now(func() { C.quorate_transaction_abort(t.handle); t.closed = true }) != nil {
+	if t.client.now(&t.closed, func() { C.quorate_transaction_abort(t.handle); t.closed = true }) != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, settlePatience)
 	defer cancel()
 	_ = t.client.call(ctx, nil, func() C.int { return C.quorate_transactor_settle(t.handle, 0) })
-	_ = t.client.call(context.Background(), nil, func() C.int { // a closed client has freed the handle
+	_ = t.client.now(nil, func() { // a closed client has freed the handle
 		C.quorate_transactor_close(t.handle)
 		delete(t.client.transactors, t)
 		t.client.wake()
-		return C.QUORATE_OK
 	})
-}
-
-// now runs a step under the client's lock. It fails only if the transactor is closed.
-func (t *Transactor) now(step func()) error {
-	return t.client.call(context.Background(), &t.closed, func() C.int { step(); return C.QUORATE_OK })
 }
 
 // Send adds a record. Its partition is that of its key. The records without a key share one.
@@ -272,7 +264,7 @@ func (x *Transaction) commit(ctx context.Context) (parts []Part, err error) {
 func (x *Transaction) end(result error) error {
 	t, unfinished := x.transactor, errors.Is(result, ErrInDoubt)
 	x.ended, x.err = true, invalid("the transaction has ended: begin a new one")
-	_ = t.now(func() { // closing the transactor has ended the transaction too
+	_ = t.client.now(&t.closed, func() { // closing the transactor has ended the transaction too
 		C.quorate_transaction_abort(t.handle)
 		C.quorate_transaction_id(t.handle, 0, &x.id[0])
 	})
@@ -283,7 +275,7 @@ func (x *Transaction) end(result error) error {
 				"the transaction is committed, but the database has not confirmed its half (%v): run a sweep, and do not repeat the transaction", err)}
 		}
 	}
-	_ = t.now(func() {
+	_ = t.client.now(&t.closed, func() {
 		if unfinished { // somebody will ask for the outcome
 			C.quorate_transaction_keep_outcome(t.handle)
 		}
