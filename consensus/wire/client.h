@@ -408,7 +408,7 @@ void wire_put_records(struct qr_writer *writer, qr_group group, const struct wir
 QR_MUST_USE enum qr_error wire_get_records(const struct wire_message *message,
 					   struct wire_records *ret_records);
 
-/* SEARCH follows a TAIL.   */
+/* SEARCH follows a TAIL. */
 #define WIRE_SEARCH 47
 
 /** Asks where the next record with at least this timestamp may be. */

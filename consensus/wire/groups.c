@@ -4,7 +4,7 @@
 
 enum reply_flag { IS_CLAIMED = 1, HAS_AGES = 2, HAS_PAGE = 4 };
 
-/* In `member` of a LIST: `offset` has the slot.  */
+/* In `member` of a LIST: `offset` has the slot. */
 #define WANTS_PAGE 0x65676170u /* "page" */
 
 _Static_assert(WIRE_HEADER_BYTES + WIRE_MESSAGE_HEADER_BYTES + 45 + QR_SLOT_MAX_BYTES +

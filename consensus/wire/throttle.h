@@ -1,6 +1,6 @@
 /*
  * How a node says that a client's quota is the reason for a reply: its `retry_us` is odd, and
- * counts units of WIRE_THROTTLE_UNIT_US. 
+ * counts units of WIRE_THROTTLE_UNIT_US.
  *
  * In the BUSY of a read, an even `retry_us` says that the node is fetching the records from the
  * archive. The client asks the same node again after that time.

@@ -316,7 +316,7 @@ QR_MUST_USE enum qr_error wire_get_clock(const struct qr_reader *messages,
  */
 #define WIRE_WATCH_REPORT UINT64_MAX
 
-/** What timeouts follow.  */
+/** What timeouts follow. */
 struct wire_times {
 	qr_ns sent_ns;	   /* by the sender's clock; 0: the WATCH has no times */
 	qr_ns echo_ns;	   /* a `sent_ns` of the receiver, plus the time since it came; 0: none */

@@ -31,7 +31,7 @@ bool ctl_api_catch_up(const struct ctl_http_call *call);
 /** Of a list of things with a member `log`, those that the caller may see. Takes it over. */
 json_t *ctl_api_visible(const struct ctl_http_call *call, enum ctl_http_rule rule, json_t *list);
 
-/** A refusal as the state and the changes of members word them: "cause: next step". Returns false. */
+/** Refuse with a text of the state or of a change of members: "cause: next step". Returns false. */
 bool ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char *code,
 		    const char *text);
 bool ctl_api_no_log(struct ctl_http_answer *answer, const char *name);
