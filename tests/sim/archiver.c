@@ -155,7 +155,8 @@ static struct qr_span answer(struct sim_world *world, const struct store_recall 
 			     struct sim_recall *recall)
 {
 	const struct sim_log *log = &world->oracle.logs[wanted->group];
-	uint64_t fault = world->calm ? 0 : sim_between(world, 0, 40);
+	uint64_t fault =
+		world->calm || world->plan->has_sound_archive ? 0 : sim_between(world, 0, 40);
 	qr_index first = QR_BISECT(
 		i, log->count,
 		store_recall_is_after(wanted, i + 1,

@@ -73,6 +73,9 @@ static void await_empty(struct story *story, qr_node node)
 static void expect_punctual_cutoffs(struct story *story)
 {
 	const struct sim_log *log = log_of(story);
+	/* A leader reads the archive only once its index may be a hundredth of the age late. */
+	qr_ns late_ns = 2 * STORY_SECOND +
+			(story->plan.local_blocks != 0 ? story->plan.retention_ns / 100 : 0);
 
 	for (unsigned step = 0; log->cutoff < log->record_count; step++) {
 		uint64_t limit_ns =
@@ -81,7 +84,7 @@ static void expect_punctual_cutoffs(struct story *story)
 		assert_true(step < 1000);
 		assert_true(log->cutoff == 0 ||
 			    sim_append_time(log, log->cutoff - 1) < limit_ns + STORY_SECOND / 2);
-		assert_true(sim_append_time(log, log->cutoff) + 2 * STORY_SECOND > limit_ns);
+		assert_true(sim_append_time(log, log->cutoff) + late_ns > limit_ns);
 		story_run(story, 100 * STORY_MS);
 	}
 }
@@ -673,15 +676,18 @@ static void a_new_replica_serves_offloaded_records_and_an_outage_skips_none(void
 
 static void offloaded_records_expire_on_time(void **state)
 {
-	struct story *story = create(77); /* The bound is too tight if a recall is made to fail. */
-
 	(void)state;
-	story->plan.retention_ns = 2 * KEPT_NS;
-	offload(story);
-	assert_int_equal(log_of(story)->cutoff, 0);
-	expect_punctual_cutoffs(story);
-	assert_int_not_equal(story->world.count.recalls, 0);
-	story_end(story);
+	for (uint64_t seed = 70; seed < 82; seed += SEED_STEP) {
+		struct story *story = create(seed);
+
+		story->plan.retention_ns = 2 * KEPT_NS;
+		story->plan.has_sound_archive = true; /* a failed recall costs a further step */
+		offload(story);
+		assert_int_equal(log_of(story)->cutoff, 0);
+		expect_punctual_cutoffs(story);
+		assert_int_not_equal(story->world.count.recalls, 0);
+		story_end(story);
+	}
 }
 
 static void retention_bytes_counts_offloaded_records(void **state)

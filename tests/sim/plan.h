@@ -125,10 +125,11 @@ struct sim_plan {
 	qr_ns retention_ns;
 	qr_ns reclaim_ns;
 	qr_ns retention_hold_ns;
-	qr_ns archive_ns;      /* between two rounds of the archiver; 0: the archive is off */
-	bool skips_marks;      /* the logs have archive_hold = until-full; else always */
-	uint32_t local_blocks; /* with an archive: the local retention; 0: none */
-	qr_nodes erasing;      /* nodes with erase_expired; as leaders they do not switch a log */
+	qr_ns archive_ns;	/* between two rounds of the archiver; 0: the archive is off */
+	bool has_sound_archive; /* no recall fails */
+	bool skips_marks;	/* the logs have archive_hold = until-full; else always */
+	uint32_t local_blocks;	/* with an archive: the local retention; 0: none */
+	qr_nodes erasing;	/* nodes with erase_expired; as leaders they do not switch a log */
 	uint32_t scrub_bytes_per_second;
 	qr_ns pack_delay_ns;
 	uint32_t reserve_blocks;      /* in each of a node's two reserves for a full disk */
