@@ -115,6 +115,13 @@ def a_backup_is_restored(nodes):
   equal(check_restore(nodes, fixture(nodes, "backup.qb")), b"", "the records of busy")
 
 
+def one_node_is_restored(nodes):
+  """A restore with other voters adds readable entries, also to the home of the wide transaction, which has log format 5"""
+  directory = f"{nodes.directory}/alone"
+  nodes.quorate_log("restore", str(fixture(nodes, "backup.qb")), directory, "--node", "1", "--members", "1", *archive_key(nodes))
+  nodes.quorate_log("verify", directory)
+
+
 def the_archive_is_restored(nodes):
   """The archive is sound, and becomes directories that this build serves"""
   archive = str(fixture(nodes, "archive"))
@@ -125,4 +132,4 @@ def the_archive_is_restored(nodes):
 
 if __name__ == "__main__":
   tap.keep_mounts_private()
-  tap.run([state_is_kept, logs_continue, a_backup_is_restored, the_archive_is_restored], make)
+  tap.run([state_is_kept, logs_continue, a_backup_is_restored, one_node_is_restored, the_archive_is_restored], make)
