@@ -24,6 +24,7 @@ struct dp_hostname {
 	 * QR_TIMED_OUT, the name service failed. QR_AGAIN until the first lookup ends.
 	 */
 	enum qr_error error;
+	int cause;	/* what getaddrinfo returned in that lookup */
 	uint32_t count; /* a failed lookup keeps the earlier addresses */
 	struct qr_ip addresses[DP_HOSTNAME_ADDRESSES_MAX]; /* IPv4 and IPv6 in turn, IPv4 first */
 	struct dp_hostname_lookup *lookup;		   /* NULL: no lookup is running */
@@ -35,6 +36,14 @@ bool dp_hostname_init(struct dp_hostname *host, const char *text, size_t length)
 void dp_hostname_fini(struct dp_hostname *host);
 /** Start a lookup, unless one is running or the addresses are constant. */
 void dp_hostname_resolve(struct dp_hostname *host);
+/**
+ * Start a lookup for a server, which must not block even if there is no thread to spare. The
+ * resolver is asked for every name, and its order of addresses is kept.
+ * @param host     zeroed or used before, with no lookup running.
+ * @param done_fd  -1, or a descriptor that the lookup closes once dp_hostname_poll has its result.
+ * @return 0; or errno, and the caller still owns `done_fd`.
+ */
+int dp_hostname_start(struct dp_hostname *host, const char *name, int done_fd);
 /** Take the result of a lookup that has ended. @return true while a lookup is running. */
 bool dp_hostname_poll(struct dp_hostname *host);
 

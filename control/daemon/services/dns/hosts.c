@@ -16,11 +16,9 @@
 _Static_assert(CTL_DNS_HOSTS_LOOKUPS_MAX < CTL_DNS_HOSTS_MAX, "some entry is always idle");
 
 struct entry {
-	char *name;		   /* NULL: the entry is unused */
-	struct ctl_lookup *lookup; /* NULL: none is running */
-	qr_ns started;		   /* its last lookup */
-	qr_ns valid_until;	   /* of `result` */
-	struct ctl_lookup_result result;
+	struct dp_hostname host; /* zeroed: the entry is unused */
+	qr_ns started;		 /* its last lookup */
+	qr_ns valid_until;	 /* of its addresses */
 };
 
 struct ctl_dns_hosts {
@@ -35,27 +33,22 @@ struct ctl_dns_hosts *ctl_dns_hosts_create(void)
 
 void ctl_dns_hosts_destroy(struct ctl_dns_hosts *hosts)
 {
-	for (unsigned i = 0; i < CTL_DNS_HOSTS_MAX; i++) {
-		ctl_lookup_drop(hosts->entries[i].lookup);
-		free(hosts->entries[i].name);
-	}
+	for (unsigned i = 0; i < CTL_DNS_HOSTS_MAX; i++)
+		dp_hostname_fini(&hosts->entries[i].host);
 	free(hosts);
 }
 
 /* A temporary failure of the resolver leaves the old addresses in place. */
 static void collect(struct ctl_dns_hosts *hosts, struct entry *entry)
 {
-	const struct ctl_lookup_result *result =
-		entry->lookup != NULL ? ctl_lookup_result(entry->lookup) : NULL;
+	struct dp_hostname *host = &entry->host;
 
-	if (result == NULL)
+	if (host->lookup == NULL || dp_hostname_poll(host))
 		return;
-	if (result->error == 0 || result->error == EAI_NONAME || result->error == EAI_NODATA) {
-		entry->result = *result;
+	if (host->cause == 0 || host->cause == EAI_NONAME || host->cause == EAI_NODATA) {
+		host->count = host->error == QR_OK ? host->count : 0;
 		entry->valid_until = entry->started + CTL_DNS_HOSTS_STALE_NS;
 	}
-	ctl_lookup_drop(entry->lookup);
-	entry->lookup = NULL;
 	hosts->running--;
 }
 
@@ -69,10 +62,10 @@ static struct entry *scan(struct ctl_dns_hosts *hosts, const char *name, bool *r
 		struct entry *entry = &hosts->entries[i];
 
 		collect(hosts, entry);
-		if (entry->name != NULL && strcmp(entry->name, name) == 0)
+		if (strcmp(entry->host.text, name) == 0)
 			found = entry;
-		if (entry->lookup == NULL &&
-		    (oldest->lookup != NULL || entry->started < oldest->started))
+		if (entry->host.lookup == NULL &&
+		    (oldest->host.lookup != NULL || entry->started < oldest->started))
 			oldest = entry;
 	}
 	*ret_is_found = found != NULL;
@@ -83,23 +76,20 @@ struct ctl_dns_host ctl_dns_hosts_find(struct ctl_dns_hosts *hosts, const char *
 {
 	bool is_found;
 	struct entry *entry = scan(hosts, name, &is_found);
-	bool is_due = !is_found ||
-		      (entry->lookup == NULL && now - entry->started >= CTL_DNS_HOSTS_FRESH_NS);
+	bool is_due = !is_found || (entry->host.lookup == NULL &&
+				    now - entry->started >= CTL_DNS_HOSTS_FRESH_NS);
 
 	if (is_due && hosts->running < CTL_DNS_HOSTS_LOOKUPS_MAX) {
-		if (!is_found) {
-			free(entry->name);
-			*entry = (struct entry){.name = ctl_heap_print("%s", name)};
-		}
+		if (!is_found)
+			*entry = (struct entry){0};
 		entry->started = now;
-		entry->lookup = ctl_lookup_start(name);
-		hosts->running += entry->lookup != NULL;
+		hosts->running += dp_hostname_start(&entry->host, name, -1) == 0;
 	}
 	if (is_found && now < entry->valid_until) {
-		return (struct ctl_dns_host){CTL_DNS_HOST_KNOWN, entry->result.ips,
-					     entry->result.count};
+		return (struct ctl_dns_host){CTL_DNS_HOST_KNOWN, entry->host.addresses,
+					     entry->host.count};
 	}
-	if (entry->lookup != NULL && now - entry->started < CTL_DNS_HOSTS_PATIENCE_NS)
+	if (entry->host.lookup != NULL && now - entry->started < CTL_DNS_HOSTS_PATIENCE_NS)
 		return (struct ctl_dns_host){.state = CTL_DNS_HOST_PENDING};
 	return (struct ctl_dns_host){.state = CTL_DNS_HOST_FAILED};
 }

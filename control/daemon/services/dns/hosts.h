@@ -7,7 +7,7 @@
 #define CTL_SERVICES_DNS_HOSTS_H
 
 #include "consensus/base/types.h"
-#include "control/daemon/services/reach/lookup.h"
+#include "dataplane/host/hostname.h"
 
 #define CTL_DNS_HOSTS_MAX 256	     /* names; a new one replaces the one with the oldest lookup */
 #define CTL_DNS_HOSTS_LOOKUPS_MAX 32 /* at a time; further names fail */

@@ -40,7 +40,7 @@ struct work {
 	bool is_unresolved; /* the resolver has answered for none of the host names */
 };
 
-_Static_assert(HOSTS_MAX *CTL_LOOKUP_ADDRESSES_MAX <= CTL_DNS_ANSWERS_MAX, "`sent` has room");
+_Static_assert(HOSTS_MAX *DP_HOSTNAME_ADDRESSES_MAX <= CTL_DNS_ANSWERS_MAX, "`sent` has room");
 
 /* ---- names ---- */
 

@@ -3,15 +3,16 @@
  */
 #include "control/daemon/services/proxy/dial.h"
 
-#include "control/daemon/services/reach/lookup.h"
 #include "control/daemon/services/reach/reach.h"
 #include "control/daemon/services/reach/trust.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/host/hostname.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -72,28 +73,33 @@ static bool await(const struct dial *dial, int descriptor, short events, qr_ns u
 /* @return how many addresses the instance has; 0: a failure. */
 static unsigned resolve(const struct dial *dial, struct qr_ip ret_ips[ADDRESSES_MAX])
 {
-	const struct ctl_lookup_result *result;
-	struct ctl_lookup *lookup;
+	struct dp_hostname host = {0};
 	unsigned count = 0;
+	int done[2];
+	int cause;
 
 	if (qr_ip_read(dial->instance->address, &ret_ips[0]))
 		return 1;
-	lookup = ctl_lookup_start(dial->instance->address);
-	if (lookup == NULL) {
+	if (pipe2(done, O_CLOEXEC) != 0) {
 		fail_here(dial, "look the name up", errno);
 		return 0;
 	}
-	if (await(dial, ctl_lookup_fd(lookup), POLLIN, ctl_clock_now() + STEP_NS,
-		  "address for its name") &&
-	    (result = ctl_lookup_result(lookup)) != NULL) {
-		count = MIN(result->count, ADDRESSES_MAX);
-		memcpy(ret_ips, result->ips, count * sizeof(ret_ips[0]));
+	cause = dp_hostname_start(&host, dial->instance->address, done[1]);
+	if (cause != 0) {
+		(void)close(done[1]);
+		fail_here(dial, "look the name up", cause);
+	} else if (await(dial, done[0], POLLIN, ctl_clock_now() + STEP_NS,
+			 "address for its name") &&
+		   !dp_hostname_poll(&host)) {
+		count = MIN(host.count, ADDRESSES_MAX);
+		memcpy(ret_ips, host.addresses, count * sizeof(ret_ips[0]));
 		if (count == 0) {
 			ctl_failure_set(dial->failure, CTL_CAUSE_CONNECT,
-					"its name has no address: %s", gai_strerror(result->error));
+					"its name has no address: %s", gai_strerror(host.cause));
 		}
 	}
-	ctl_lookup_drop(lookup);
+	dp_hostname_fini(&host);
+	(void)close(done[0]);
 	return count;
 }
 

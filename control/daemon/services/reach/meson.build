@@ -1,5 +1,4 @@
 ctl_reach_sources = files(
-  'lookup.c',
   'reach.c',
   'trust.c',
 )
