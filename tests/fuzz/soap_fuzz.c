@@ -4,7 +4,7 @@
  */
 #include "consensus/base/assert.h"
 #include "control/daemon/services/simple/soap.h"
-#include "control/daemon/services/simple/url.h"
+#include "control/shared/services/url.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>
@@ -27,9 +27,9 @@ static struct ctl_soap_request read_again(char *xml)
 static void check_url(const char *text)
 {
 	const char *problem;
-	json_t *instance = ctl_simple_url_read(text, &problem);
-	json_t *url = instance != NULL ? ctl_simple_url_write(instance) : NULL;
-	json_t *again = url != NULL ? ctl_simple_url_read(json_string_value(url), &problem) : NULL;
+	json_t *instance = ctl_service_url_read(text, &problem);
+	json_t *url = instance != NULL ? ctl_service_url_write(instance) : NULL;
+	json_t *again = url != NULL ? ctl_service_url_read(json_string_value(url), &problem) : NULL;
 
 	/* Brackets may hold what is no host; the registry refuses that. */
 	QR_ASSERT(instance == NULL || strchr(text, '[') != NULL || json_equal(instance, again));

@@ -7,6 +7,7 @@
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/json.h"
+#include "control/shared/services/url.h"
 
 #include "dataplane/config/quantity.h"
 
@@ -52,36 +53,23 @@ static const char delete_doc[] =
 /* HOST:PORT or [IPV6]:PORT, perhaps behind a scheme, which then has a port of its own. */
 static void read_address(void *body, char *text, struct argp_state *state)
 {
-	const char *mark = strstr(text, "://");
-	bool is_secure = strncmp(text, "https://", strlen("https://")) == 0;
-	const char *host = mark != NULL ? mark + strlen("://") : text;
-	bool in_brackets = host[0] == '[';
-	size_t length = strcspn(host + in_brackets, in_brackets ? "]" : ":/");
-	const char *rest = host + in_brackets + length;
-	uint64_t port = is_secure ? 443 : 80;
-	bool is_good =
-		length != 0 && (!in_brackets || *rest++ == ']') &&
-		(mark == NULL || is_secure || strncmp(text, "http://", strlen("http://")) == 0);
+	const char *colon = strrchr(text, ':');
+	bool has_port =
+		strstr(text, "://") != NULL || (colon != NULL && strchr(colon, ']') == NULL);
+	const char *problem;
+	json_t *place = ctl_service_url_read(text, &problem);
+	const char *name;
+	json_t *value;
 
 	json_decref(ctl_request_text(text, state));
-	if (is_good && *rest == ':') {
-		char *end;
-
-		port = strtoull(rest + 1, &end, 10);
-		is_good = rest[1] >= '0' && rest[1] <= '9' && port != 0 && port <= UINT16_MAX;
-		rest = end;
-	} else if (mark == NULL) {
-		is_good = false;
-	}
-	if (!is_good || (*rest != '\0' && strcmp(rest, "/") != 0)) {
+	if (place == NULL || !has_port) {
 		ctl_usage_refuse(state,
 				 "'%s' is not an address with a port: give one such as "
 				 "10.0.0.7:8080, [fd00::7]:8080 or https://orders.internal:8443",
 				 text);
 	}
-	ctl_request_set(body, "address", json_stringn(host + in_brackets, length));
-	ctl_request_set(body, "port", ctl_json_whole(port));
-	ctl_request_set(body, "scheme", json_string(is_secure ? "https" : "http"));
+	json_object_foreach(place, name, value) ctl_request_set(body, name, json_incref(value));
+	json_decref(place);
 }
 
 static void read_pair(void *body, char *text, struct argp_state *state)

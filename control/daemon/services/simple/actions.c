@@ -7,9 +7,9 @@
 #include "control/daemon/services/routes/handlers.h"
 #include "control/daemon/services/routes/monitor.h"
 #include "control/daemon/services/simple/soap.h"
-#include "control/daemon/services/simple/url.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/services/url.h"
 
 #include "consensus/base/prng.h"
 
@@ -133,7 +133,7 @@ static bool read_members(const struct ctl_http_call *call, const struct ctl_reso
 
 #define REGISTERED(X)                                                                              \
 	X(TEXT, service_name, "", members.service_name)                                            \
-	X(TEXT, service_url, "As the registry has it", ctl_simple_url_write(instance))             \
+	X(TEXT, service_url, "As the registry has it", ctl_service_url_write(instance))            \
 	X(TEXT, id, "Of the instance", ctl_json_word(done, "id"))                                  \
 	X(WORD, result, "", ctl_json_word(done, "result"),                                         \
 	  .words = CTL_WORDS("created", "changed", "unchanged"))
@@ -155,7 +155,7 @@ static json_t *instance_of(const struct ctl_http_call *call, const struct member
 				 "the members do not describe one check");
 		return NULL;
 	}
-	instance = ctl_simple_url_read(members->service_url, &problem);
+	instance = ctl_service_url_read(members->service_url, &problem);
 	if (instance == NULL) {
 		ctl_http_problem(call->answer, 400, "bad-argument",
 				 "give one such as http://10.0.0.7:8080 or https://[fd00::7]:8443",
@@ -196,7 +196,7 @@ void ctl_simple_register(const struct ctl_http_call *call)
 
 #define INSTANCE(X)                                                                                \
 	X(TEXT, id, "", ctl_json_word(instance, "id"))                                             \
-	X(TEXT, service_url, "", ctl_simple_url_write(instance))                                   \
+	X(TEXT, service_url, "", ctl_service_url_write(instance))                                  \
 	X(TEXT, zone, "Empty: none", ctl_json_word(instance, "zone"))                              \
 	X(WHOLE, weight, "", ctl_json_number(instance, "weight"))                                  \
 	X(LIST, tags, "", json_incref(json_object_get(instance, "tags")))
@@ -205,7 +205,7 @@ static const struct ctl_resource simple_instance = CTL_RESOURCE("SimpleInstance"
 #define FOUND(X)                                                                                   \
 	X(TEXT, service_name, "", service)                                                         \
 	X(TEXT, service_url, "Of one of the first 1000 instances, drawn by weight",                \
-	  ctl_simple_url_write(drawn))                                                             \
+	  ctl_service_url_write(drawn))                                                            \
 	X(LIST, instances, "Those that pass their checks", list, .of = &simple_instance)
 const struct ctl_resource ctl_simple_found = CTL_RESOURCE("SimpleFound", FOUND);
 

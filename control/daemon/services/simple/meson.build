@@ -3,6 +3,5 @@ ctl_simple_sources = files(
   'simple.c',
   'soap_read.c',
   'soap_write.c',
-  'url.c',
 )
 ctl_simple_libraries = [expat_dep, dependency('nettle')]

@@ -1,4 +1,4 @@
-#include "control/daemon/services/simple/url.h"
+#include "control/shared/services/url.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,8 +20,8 @@ static void urls(void **state)
 	(void)state;
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		const char *problem;
-		json_t *instance = ctl_simple_url_read(rows[i][0], &problem);
-		json_t *url = ctl_simple_url_write(instance);
+		json_t *instance = ctl_service_url_read(rows[i][0], &problem);
+		json_t *url = ctl_service_url_write(instance);
 
 		assert_string_equal(json_string_value(url), rows[i][1]);
 		json_decref(url);
@@ -44,7 +44,7 @@ static void no_urls(void **state)
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		const char *problem = NULL;
 
-		assert_null(ctl_simple_url_read(rows[i][0], &problem));
+		assert_null(ctl_service_url_read(rows[i][0], &problem));
 		assert_non_null(strstr(problem, rows[i][1]));
 	}
 }

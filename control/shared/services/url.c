@@ -2,7 +2,7 @@
  * An instance has a scheme, a host and a port, and nothing else of a URL. What would be dropped is
  * refused. Owns nothing.
  */
-#include "control/daemon/services/simple/url.h"
+#include "control/shared/services/url.h"
 
 #include "control/shared/base/json.h"
 
@@ -18,7 +18,7 @@ static json_t *refuse(const char **ret_problem, const char *problem)
 	return NULL;
 }
 
-json_t *ctl_simple_url_read(const char *url, const char **ret_problem)
+json_t *ctl_service_url_read(const char *url, const char **ret_problem)
 {
 	bool is_https = strncasecmp(url, "https://", strlen("https://")) == 0;
 	const char *scheme_end = strstr(url, "://");
@@ -51,7 +51,7 @@ json_t *ctl_simple_url_read(const char *url, const char **ret_problem)
 			 host_bytes, "port", (int)port);
 }
 
-json_t *ctl_simple_url_write(const json_t *instance)
+json_t *ctl_service_url_write(const json_t *instance)
 {
 	const char *address = ctl_json_word(instance, "address");
 
