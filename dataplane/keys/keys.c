@@ -9,6 +9,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/seal/alias.h"
 #include "dataplane/host/clock.h"
+#include "dataplane/host/file.h"
 #include "dataplane/host/text.h"
 
 #include <errno.h>
@@ -187,44 +188,32 @@ uint64_t dp_keys_stamp(const char *path)
 
 /* ---- writing ---- */
 
-/** @return 0, or errno. */
-static int fill(int fd, const struct stat *like, const struct seal_keyring *ring)
+/** A failure sets errno. */
+static bool fill(int fd, const struct stat *like, const struct seal_keyring *ring)
 {
 	char text[SEAL_KEYRING_TEXT_MAX];
 	size_t size_bytes = seal_keyring_print(ring, text);
-	ssize_t written = write(fd, text, size_bytes);
+	bool is_written;
 
+	errno = ENOSPC; /* for a short write */
+	is_written = write(fd, text, size_bytes) == (ssize_t)size_bytes;
 	seal_wipe(text, sizeof(text));
-	if (written != (ssize_t)size_bytes)
-		return written < 0 ? errno : ENOSPC;
-	if (geteuid() == 0 && like->st_uid != 0 && fchown(fd, like->st_uid, like->st_gid) != 0)
-		return errno;
-	return fchmod(fd, S_IRUSR | S_IWUSR) == 0 && fsync(fd) == 0 ? 0 : errno;
+	if (is_written && geteuid() == 0 && like->st_uid != 0)
+		is_written = fchown(fd, like->st_uid, like->st_gid) == 0;
+	return is_written && fchmod(fd, S_IRUSR | S_IWUSR) == 0;
 }
 
 /** @return 0, or errno. */
 static int put_into(int directory, const char *path, const struct seal_keyring *ring, bool replaces)
 {
-	char other[PATH_MAX + 16];
+	struct dp_file file;
 	struct stat like;
-	int cause;
-	int fd;
 
-	if (stat(path, &like) != 0 && fstat(directory, &like) != 0)
+	if ((stat(path, &like) != 0 && fstat(directory, &like) != 0) ||
+	    !dp_file_begin_secret(&file, path))
 		return errno;
-	(void)snprintf(other, sizeof(other), "%s.new-XXXXXX", path);
-	fd = mkostemp(other, O_CLOEXEC);
-	if (fd < 0)
-		return errno;
-	cause = fill(fd, &like, ring);
-	(void)close(fd);
-	if (cause == 0 && (replaces ? rename(other, path) : link(other, path)) != 0)
-		cause = errno;
-	if (cause != 0 || !replaces)
-		(void)unlink(other);
-	if (cause == 0 && fsync(directory) != 0)
-		cause = errno;
-	return cause;
+	file.must_be_new = !replaces;
+	return dp_file_end(&file, fill(file.fd, &like, ring)) && fsync(directory) == 0 ? 0 : errno;
 }
 
 /** @return 0, or errno. */

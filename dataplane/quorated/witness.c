@@ -15,6 +15,7 @@
  */
 #include "dataplane/quorated/witness.h"
 
+#include "dataplane/host/file.h"
 #include "dataplane/lcore/problem.h"
 
 #include <errno.h>
@@ -155,27 +156,12 @@ bool dp_witness_check(struct dp_config *config, qr_nodes nodes)
 
 bool dp_witness_save(const char *path, const char *text, bool is_public)
 {
-	char temporary[PATH_BYTES + sizeof(".tmp")];
-	bool is_saved;
-	int fd;
+	struct dp_file file;
+	bool is_written = dp_file_begin(&file, path, PRIVATE_MODE) &&
+			  (!is_public || fchmod(file.fd, PUBLIC_MODE) == 0) &&
+			  dprintf(file.fd, "%s", text) >= 0;
 
-	(void)snprintf(temporary, sizeof(temporary), "%s.tmp", path);
-	(void)unlink(temporary);
-	fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, PRIVATE_MODE);
-	if (fd < 0)
-		return false;
-	is_saved = (!is_public || fchmod(fd, PUBLIC_MODE) == 0) && dprintf(fd, "%s", text) >= 0 &&
-		   fsync(fd) == 0 && rename(temporary, path) == 0;
-	(void)close(fd);
-	if (!is_saved)
-		return false;
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
-	fd = open(dirname(temporary), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	is_saved = fsync(fd) == 0;
-	(void)close(fd);
-	return is_saved;
+	return dp_file_end(&file, is_written) && dp_file_sync_name(path);
 }
 
 void dp_witness_record(const struct dp_config *config, qr_nodes nodes)

@@ -17,6 +17,7 @@
 #include "control/shared/token/secret.h"
 #include "control/shared/token/token.h"
 #include "dataplane/config/choice.h"
+#include "dataplane/host/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -83,24 +84,19 @@ static bool put(int fd, const char *name, const char *value)
 
 bool ctl_credentials_write(const char *path, const struct dp_credentials *credentials)
 {
-	char *half = ctl_heap_print("%s.XXXXXX", path);
-	int fd = mkostemp(half, O_CLOEXEC); /* 0600 */
-	bool written = fd >= 0 && dprintf(fd, "# Credentials for Quorate. Keep them secret.\n") > 0;
+	struct dp_file file;
+	bool written = dp_file_begin_secret(&file, path) &&
+		       dprintf(file.fd, "# Credentials for Quorate. Keep them secret.\n") > 0;
 
-#define PUT(name) written = written && put(fd, #name, credentials->name);
+#define PUT(name) written = written && put(file.fd, #name, credentials->name);
 	DP_CREDENTIALS(PUT)
 #undef PUT
-	written = written && fsync(fd) == 0 && rename(half, path) == 0;
+	written = dp_file_end(&file, written);
 	if (!written) {
 		ctl_complain(
 			"%s cannot be written (%s): check its folder's permissions and free space",
 			path, strerrordesc_np(errno));
 	}
-	if (fd >= 0 && !written)
-		(void)unlink(half);
-	if (fd >= 0)
-		(void)close(fd);
-	free(half);
 	return written;
 }
 

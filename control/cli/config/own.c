@@ -11,6 +11,7 @@
 
 #include "consensus/base/address.h"
 #include "dataplane/config/keys.h"
+#include "dataplane/host/file.h"
 
 #include <errno.h>
 #include <spawn.h>
@@ -205,26 +206,18 @@ bool ctl_own_is_valid(const char *text, const char *file)
 bool ctl_own_write(const char *file, const char *text)
 {
 	char *target = realpath(file, NULL);
-	char *half = ctl_heap_print("%s.tmp", target != NULL ? target : file);
+	struct dp_file fresh;
 	struct stat old;
-	FILE *stream;
-	bool written;
+	bool written = dp_file_begin(&fresh, target != NULL ? target : file, DEFFILEMODE) &&
+		       dprintf(fresh.fd, "%s", text) >= 0;
 
-	/* Root may write in another user's directory, and must not follow a link there. */
-	(void)unlink(half);
-	stream = fopen(half, "wxe");
-	written = stream != NULL && fputs(text, stream) >= 0 && fflush(stream) == 0;
 	if (written && stat(file, &old) == 0) {
-		(void)!fchown(fileno(stream), old.st_uid, old.st_gid);
-		(void)fchmod(fileno(stream), old.st_mode & ALLPERMS);
+		(void)!fchown(fresh.fd, old.st_uid, old.st_gid);
+		(void)fchmod(fresh.fd, old.st_mode & ALLPERMS);
 	}
-	written = written && fsync(fileno(stream)) == 0;
-	if (stream != NULL)
-		written = fclose(stream) == 0 && written;
-	written = written && rename(half, target != NULL ? target : file) == 0;
+	written = dp_file_end(&fresh, written);
 	if (!written)
 		ctl_complain("%s cannot be written: %s", file, strerrordesc_np(errno));
-	free(half);
 	free(target);
 	return written;
 }

@@ -8,6 +8,7 @@
 #include "control/cli/doctor/machine.h"
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
+#include "dataplane/host/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -139,19 +140,14 @@ static struct ctl_machine_text folder_of(const char *path)
 	return ctl_machine_path("", "%.*s", (int)(strrchr(path, '/') - path), path);
 }
 
-/* A failure sets errno. No reader of these directories takes a file that ends in ".new". */
+/* A failure sets errno. No reader of these directories takes a file that ends in ".tmp". */
 static bool write_file(const char *path, const char *content)
 {
-	struct ctl_machine_text temporary = ctl_machine_path("", "%s.new", path);
-	bool written;
-	int fd;
+	struct dp_file file;
 
 	(void)mkdir(folder_of(path).text, 0755);
-	fd = open(temporary.text, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
-	if (fd < 0)
-		return false;
-	written = dprintf(fd, "%s\n", content) > 0 && fsync(fd) == 0;
-	return close(fd) == 0 && written && rename(temporary.text, path) == 0;
+	return dp_file_begin(&file, path, 0644) &&
+	       dp_file_end(&file, dprintf(file.fd, "%s\n", content) > 0);
 }
 
 /* ---- the plan ---- */

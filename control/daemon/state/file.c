@@ -12,6 +12,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"
 #include "control/shared/base/heap.h"
+#include "dataplane/host/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -49,20 +50,6 @@ static enum qr_error write_file(const char *path, const char *text)
 	return error;
 }
 
-static enum qr_error sync_folder(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-	char *folder = ctl_heap_print("%.*s", slash != NULL ? (int)(slash - path) + 1 : 1,
-				      slash != NULL ? path : ".");
-	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	enum qr_error error = fd >= 0 && fsync(fd) == 0 ? QR_OK : QR_IO;
-
-	if (fd >= 0)
-		(void)close(fd);
-	free(folder);
-	return error;
-}
-
 /* The snapshot with its first line. */
 static char *text_of(const struct ctl_state *state)
 {
@@ -83,15 +70,13 @@ static char *text_of(const struct ctl_state *state)
 /* What is written and synced takes the place of what was there. */
 static enum qr_error put_in_place(const char *fresh, const char *path, const char *old)
 {
-	enum qr_error error = sync_folder(path);
-
-	if (error != QR_OK)
-		return error;
+	if (!dp_file_sync_name(path))
+		return QR_IO;
 	if (rename(path, old) != 0 && errno != ENOENT)
 		return translated(errno);
 	if (rename(fresh, path) != 0)
 		return translated(errno);
-	return sync_folder(path);
+	return dp_file_sync_name(path) ? QR_OK : QR_IO;
 }
 
 enum qr_error ctl_state_write(const struct ctl_state *state, const char *path)

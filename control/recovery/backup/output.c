@@ -11,6 +11,7 @@
 
 #include "consensus/base/crc.h"
 #include "control/recovery/backup/input.h"
+#include "dataplane/host/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -240,25 +241,6 @@ void tool_output_write_as(struct tool_output *output, struct qr_span bytes, stru
 	archive_buffer_add(&output->plain, stored.data, stored.size_bytes);
 }
 
-/** The file's name is durable. @return 0 or errno. */
-static int sync_folder(const char *path)
-{
-	char folder[PATH_MAX];
-	const char *slash = strrchr(path, '/');
-	int failed = 0;
-	int fd;
-
-	(void)snprintf(folder, sizeof(folder), "%.*s", slash != NULL ? (int)(slash - path + 1) : 1,
-		       slash != NULL ? path : ".");
-	fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (fd < 0)
-		return errno;
-	if (fsync(fd) != 0)
-		failed = errno;
-	(void)close(fd);
-	return failed;
-}
-
 enum qr_error tool_output_close(struct tool_output *output, bool whole,
 				struct store_problem *ret_problem)
 {
@@ -279,8 +261,8 @@ enum qr_error tool_output_close(struct tool_output *output, bool whole,
 			failed = errno;
 		if (!whole || failed != 0)
 			(void)unlink(output->temporary);
-		if (whole && failed == 0)
-			failed = sync_folder(output->path);
+		if (whole && failed == 0 && !dp_file_sync_name(output->path))
+			failed = errno;
 	}
 	return failed == 0 ? QR_OK : told(ret_problem, name_of(output), failed);
 }

@@ -8,9 +8,9 @@
 #include "control/daemon/services/catalog/internal.h"
 
 #include "control/shared/base/heap.h"
+#include "dataplane/host/file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,42 +18,20 @@
 
 /* ---- the file ---- */
 
-static enum qr_error write_error(void)
+static enum qr_error write_file(void *image, const char *path)
 {
-	return errno == ENOSPC || errno == EDQUOT ? QR_NO_SPACE : QR_IO;
-}
-
-static enum qr_error write_lines(struct ctl_checkpoint *checkpoint, const char *path)
-{
-	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	struct dp_file file;
+	bool is_written = dp_file_begin(&file, path, 0600);
 	enum qr_error error = QR_OK;
 	char *line;
 
-	if (fd < 0)
-		return write_error();
-	while (error == QR_OK && (line = ctl_checkpoint_next(checkpoint)) != NULL) {
-		if (dprintf(fd, "%s\n", line) < 0)
-			error = write_error();
+	while (is_written && (line = ctl_checkpoint_next(image)) != NULL) {
+		is_written = dprintf(file.fd, "%s\n", line) >= 0;
 		free(line);
 	}
-	if (error == QR_OK && fsync(fd) != 0)
-		error = write_error();
-	if (close(fd) != 0 && error == QR_OK)
-		error = write_error();
-	return error;
-}
-
-static enum qr_error write_file(void *image, const char *path)
-{
-	char *fresh = ctl_heap_print("%s.tmp", path);
-	enum qr_error error = write_lines(image, fresh);
-
-	if (error == QR_OK && rename(fresh, path) != 0)
-		error = write_error();
-	if (error != QR_OK)
-		(void)unlink(fresh);
+	if (!dp_file_end(&file, is_written))
+		error = errno == ENOSPC || errno == EDQUOT ? QR_NO_SPACE : QR_IO;
 	ctl_checkpoint_end(image);
-	free(fresh);
 	return error;
 }
 
