@@ -198,13 +198,12 @@ static void print_commands(const char *noun)
 
 static void print_contexts(void)
 {
-	struct ctl_contexts contexts;
-	const char *name;
-	json_t *context;
+	struct dp_contexts contexts;
 
 	(void)ctl_contexts_load(&contexts);
-	json_object_foreach(contexts.all, name, context) puts(name);
-	ctl_contexts_fini(&contexts);
+	for (size_t i = 0; i < contexts.count; i++)
+		puts(contexts.all[i].name);
+	dp_contexts_fini(&contexts);
 }
 
 static void print_names(struct ctl_options *options, bool nodes, bool groups)

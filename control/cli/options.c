@@ -93,11 +93,11 @@ struct dp_context ctl_options_choice(const struct ctl_options *options)
 /* Suggests the nearest name. */
 static void complain_of_context(const char *name)
 {
-	struct ctl_contexts contexts;
+	struct dp_contexts contexts;
 
 	if (ctl_contexts_load(&contexts) == CTL_EXIT_OK)
 		(void)ctl_contexts_need(&contexts, name);
-	ctl_contexts_fini(&contexts);
+	dp_contexts_fini(&contexts);
 }
 
 /* Sets `chosen_by` if a context names the cluster. */

@@ -10,6 +10,8 @@
 
 #include "dataplane/config/choice.h"
 
+#include <jansson.h>
+
 struct ctl_api;
 
 struct ctl_options {

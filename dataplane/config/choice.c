@@ -72,7 +72,8 @@ static bool take_line(struct dp_contexts *contexts, char *text)
 		if (name == NULL || !dp_config_name_is_valid(name) ||
 		    dp_ini_setting(line.rest)[0] != '\0')
 			return false;
-		contexts->all[contexts->count++].name = name;
+		dp_contexts_remove(contexts, name);
+		contexts->all[contexts->count++] = (struct dp_context){.name = name};
 		return true;
 	}
 	if (line.kind != DP_INI_PAIR)
@@ -131,9 +132,7 @@ void dp_contexts_fini(struct dp_contexts *contexts)
 	*contexts = (struct dp_contexts){0};
 }
 
-/* ---- the choice ---- */
-
-static const struct dp_context *find_context(const struct dp_contexts *contexts, const char *name)
+struct dp_context *dp_contexts_find(const struct dp_contexts *contexts, const char *name)
 {
 	for (size_t i = contexts->count; i-- > 0;) {
 		QR_ASSERT(contexts->all[i].name != NULL);
@@ -142,6 +141,18 @@ static const struct dp_context *find_context(const struct dp_contexts *contexts,
 	}
 	return NULL;
 }
+
+void dp_contexts_remove(struct dp_contexts *contexts, const char *name)
+{
+	struct dp_context *gone = dp_contexts_find(contexts, name);
+
+	if (gone == NULL)
+		return;
+	contexts->count--;
+	memmove(gone, gone + 1, (size_t)(contexts->all + contexts->count - gone) * sizeof(*gone));
+}
+
+/* ---- the choice ---- */
 
 /*
  * A user who works in a directory with a configuration means that cluster. The context in use was
@@ -199,7 +210,7 @@ enum qr_error dp_choice_resolve(struct dp_context *choice, struct dp_contexts *c
 		choice->name = contexts->used;
 	if (error != QR_OK || choice->name == NULL)
 		return error;
-	context = find_context(contexts, choice->name);
+	context = dp_contexts_find(contexts, choice->name);
 	if (context == NULL) {
 		(void)dp_config_complain(ret_problem,
 					 "no context '%s': 'quorate context list' lists them",

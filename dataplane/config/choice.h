@@ -33,7 +33,7 @@ struct dp_contexts {
 	char *text;	  /* the contexts borrow from it */
 	const char *used; /* the context in use; NULL: none */
 	size_t count;
-	struct dp_context *all; /* if a name repeats, the last one counts */
+	struct dp_context *all; /* if a name repeats in the file, only the last one is here */
 };
 
 /**
@@ -44,6 +44,10 @@ struct dp_contexts {
 QR_MUST_USE enum qr_error dp_contexts_load(struct dp_contexts *ret_contexts,
 					   struct dp_config_problem *ret_problem);
 void dp_contexts_fini(struct dp_contexts *contexts);
+/** Returns NULL if no context has the name. */
+struct dp_context *dp_contexts_find(const struct dp_contexts *contexts, const char *name);
+/** Remove the context of that name, if there is one. The others keep their order. */
+void dp_contexts_remove(struct dp_contexts *contexts, const char *name);
 
 enum dp_choice_source {
 	DP_CHOICE_NO_CONTEXT,

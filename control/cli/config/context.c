@@ -8,43 +8,29 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/suggest.h"
 
-#include "dataplane/config/choice.h"
+#include "dataplane/host/file.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+#include <sys/stat.h>
 
-#define NAME(key) #key,
-const char *const ctl_context_keys[] = {DP_CONTEXT_KEYS(NAME) NULL};
-#undef NAME
-
-void ctl_contexts_fini(struct ctl_contexts *contexts)
+const struct dp_context *ctl_contexts_need(const struct dp_contexts *contexts, const char *name)
 {
-	json_decref(contexts->all);
-	free(contexts->used);
-	free(contexts->path);
-	*contexts = (struct ctl_contexts){0};
-}
-
-const json_t *ctl_contexts_need(const struct ctl_contexts *contexts, const char *name)
-{
-	const json_t *found = json_object_get(contexts->all, name);
+	const struct dp_context *found = dp_contexts_find(contexts, name);
 	const char **names;
 	const char *near;
-	const char *each;
-	size_t count = 0;
-	json_t *context;
 
 	if (found != NULL)
 		return found;
-	names = ctl_heap_take(json_object_size(contexts->all) + 1, sizeof(*names));
-	json_object_foreach(contexts->all, each, context) names[count++] = each;
-	near = ctl_suggest(name, names, count);
+	names = ctl_heap_take(contexts->count + 1, sizeof(*names));
+	for (size_t i = 0; i < contexts->count; i++)
+		names[i] = contexts->all[i].name;
+	near = ctl_suggest(name, names, contexts->count);
 	if (near != NULL) {
 		ctl_complain("no context '%s': did you mean '%s'?", name, near);
-	} else if (count != 0) {
+	} else if (contexts->count != 0) {
 		ctl_complain("no context '%s': 'quorate context list' lists them", name);
 	} else {
 		ctl_complain(
@@ -58,86 +44,52 @@ const json_t *ctl_contexts_need(const struct ctl_contexts *contexts, const char 
 
 /* ---- the file ---- */
 
-static json_t *json_of(const struct dp_context *context)
-{
-	json_t *object = json_object();
-
-#define ADD(key)                                                                                   \
-	if (context->key != NULL)                                                                  \
-		(void)json_object_set_new_nocheck(object, #key, json_string_nocheck(context->key));
-	DP_CONTEXT_KEYS(ADD)
-#undef ADD
-	return object;
-}
-
-enum ctl_exit ctl_contexts_load(struct ctl_contexts *ret_contexts)
+enum ctl_exit ctl_contexts_load(struct dp_contexts *ret_contexts)
 {
 	struct dp_config_problem problem;
-	struct dp_contexts file;
-	enum qr_error error = dp_contexts_load(&file, &problem);
+	enum qr_error error = dp_contexts_load(ret_contexts, &problem);
 
-	*ret_contexts = (struct ctl_contexts){
-		.path = file.path != NULL ? ctl_heap_print("%s", file.path) : NULL,
-		.used = file.used != NULL ? ctl_heap_print("%s", file.used) : NULL,
-		.all = json_object()};
-	for (size_t i = 0; i < file.count; i++) {
-		(void)json_object_set_new(ret_contexts->all, file.all[i].name,
-					  json_of(&file.all[i]));
-	}
-	dp_contexts_fini(&file);
 	if (error == QR_OK)
 		return CTL_EXIT_OK;
 	ctl_complain("%s", problem.text);
 	return error == QR_CONFIG ? CTL_EXIT_USAGE : CTL_EXIT_FAILED;
 }
 
-static void print_field(FILE *file, const char *key, const char *value)
+static bool print_field(int fd, const char *key, const char *value)
 {
 	const char *quote = value != NULL && strpbrk(value, "#;") != NULL ? "\"" : "";
 
-	if (value != NULL)
-		fprintf(file, "%s = %s%s%s\n", key, quote, value, quote);
+	return value == NULL || dprintf(fd, "%s = %s%s%s\n", key, quote, value, quote) > 0;
 }
 
-static bool write_all(const struct ctl_contexts *contexts, const char *path)
+static bool write_all(const struct dp_contexts *contexts, int fd)
 {
-	FILE *file = fopen(path, "we");
-	const char *name;
-	json_t *context;
-	bool written;
+	bool written =
+		dprintf(fd, "# Written by 'quorate context'; comments are not kept.\n") > 0 &&
+		print_field(fd, "use", contexts->used);
 
-	if (file == NULL)
-		return false;
-	fputs("# Written by 'quorate context'; comments are not kept.\n", file);
-	print_field(file, "use", contexts->used);
-	json_object_foreach(contexts->all, name, context)
-	{
-		fprintf(file, "\n[%s]\n", name);
-		for (const char *const *key = ctl_context_keys; *key != NULL; key++)
-			print_field(file, *key, json_string_value(json_object_get(context, *key)));
+	for (size_t i = 0; i < contexts->count; i++) {
+		written = written && dprintf(fd, "\n[%s]\n", contexts->all[i].name) > 0;
+#define PRINT(key) written = written && print_field(fd, #key, contexts->all[i].key);
+		DP_CONTEXT_KEYS(PRINT)
+#undef PRINT
 	}
-	written = fflush(file) == 0 && fsync(fileno(file)) == 0;
-	return fclose(file) == 0 && written;
+	return written;
 }
 
-enum ctl_exit ctl_contexts_save(const struct ctl_contexts *contexts)
+enum ctl_exit ctl_contexts_save(const struct dp_contexts *contexts)
 {
-	enum ctl_exit result = CTL_EXIT_OK;
-	char *path;
+	struct dp_file file;
 
 	if (contexts->path == NULL) {
 		ctl_complain("nowhere to keep contexts: set HOME or XDG_CONFIG_HOME");
 		return CTL_EXIT_FAILED;
 	}
-	path = ctl_heap_print("%s.new", contexts->path);
-	ctl_folders_make(path);
-	if (!write_all(contexts, path) || rename(path, contexts->path) != 0) {
-		ctl_complain("%s: cannot be written (%s): free some space there, or check its "
-			     "permissions",
-			     path, strerrordesc_np(errno));
-		(void)unlink(path);
-		result = CTL_EXIT_FAILED;
-	}
-	free(path);
-	return result;
+	ctl_folders_make(contexts->path);
+	if (dp_file_begin(&file, contexts->path, DEFFILEMODE) &&
+	    dp_file_end(&file, write_all(contexts, file.fd)))
+		return CTL_EXIT_OK;
+	ctl_complain("%s: cannot be written (%s): free some space there, or check its permissions",
+		     contexts->path, strerrordesc_np(errno));
+	return CTL_EXIT_FAILED;
 }

@@ -42,6 +42,16 @@ static const char remove_doc[] = "Forget a cluster's name. The cluster is not to
 				 "Example:\n"
 				 "  quorate context remove prod";
 
+static json_t *text_or_null(const char *text)
+{
+	return text != NULL ? json_string_nocheck(text) : json_null();
+}
+
+static bool is_used(const struct dp_contexts *contexts, const char *name)
+{
+	return contexts->used != NULL && strcmp(contexts->used, name) == 0;
+}
+
 static enum ctl_exit list(struct ctl_arguments *arguments)
 {
 	static const struct ctl_row_column columns[] = {
@@ -53,31 +63,27 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 		{"API", "api", CTL_ROW_WORD, 2},
 		{0},
 	};
-	struct ctl_contexts contexts;
+	struct dp_contexts contexts;
 	enum ctl_exit result = ctl_contexts_load(&contexts);
 	json_t *rows = json_array();
-	json_t *context;
-	const char *name;
 
-	json_object_foreach(contexts.all, name, context)
-	{
-		bool used = contexts.used != NULL && strcmp(contexts.used, name) == 0;
-		json_t *row = json_pack("{s:s, s:b}", "context", name, "in_use", used);
+	for (size_t i = 0; i < contexts.count; i++) {
+		const struct dp_context *context = &contexts.all[i];
 
-		for (const char *const *key = ctl_context_keys; strcmp(*key, "ca") != 0; key++) {
-			json_t *value = json_object_get(context, *key);
-
-			(void)json_object_set_new(row, *key,
-						  value != NULL ? json_incref(value) : json_null());
-		}
-		(void)json_array_append_new(rows, row);
+		(void)json_array_append_new(
+			rows, json_pack("{s:s, s:b, s:o, s:o, s:o, s:o}", "context", context->name,
+					"in_use", is_used(&contexts, context->name), "config",
+					text_or_null(context->config), "endpoints",
+					text_or_null(context->endpoints), "cluster",
+					text_or_null(context->cluster), "api",
+					text_or_null(context->api)));
 	}
 	if (result == CTL_EXIT_OK) {
 		ctl_rows_print(columns, rows, arguments->options);
 	} else {
 		json_decref(rows);
 	}
-	ctl_contexts_fini(&contexts);
+	dp_contexts_fini(&contexts);
 	return result;
 }
 
@@ -85,17 +91,14 @@ const struct ctl_verb ctl_context_list = {.doc = list_doc, .run = list, .lists =
 
 /* ---- changing them ---- */
 
-static char *copy_of(const char *text)
-{
-	return text != NULL ? ctl_heap_print("%s", text) : NULL;
-}
-
-static enum ctl_exit add(struct ctl_contexts *contexts, const struct ctl_arguments *arguments)
+static enum ctl_exit add(struct dp_contexts *contexts, const struct ctl_arguments *arguments)
 {
 	struct ctl_options *options = arguments->options;
 	const struct ctl_target_choice *target = &options->target;
 	const char *ca = ctl_options_ca(options);
-	char *config = NULL;
+	static char config_path[PATH_MAX]; /* `contexts` borrows both */
+	static char ca_path[PATH_MAX];
+	struct dp_context *context = dp_contexts_find(contexts, arguments->name);
 
 	if (!dp_config_name_is_valid(arguments->name)) {
 		ctl_complain(
@@ -113,50 +116,48 @@ static enum ctl_exit add(struct ctl_contexts *contexts, const struct ctl_argumen
 			     arguments->name);
 		return CTL_EXIT_USAGE;
 	}
-	if (target->config != NULL) {
-		config = realpath(target->config, NULL);
-		if (config == NULL) {
-			ctl_complain("%s: there is no such file: name the cluster's configuration",
-				     target->config);
-			return CTL_EXIT_USAGE;
-		}
+	if (target->config != NULL && realpath(target->config, config_path) == NULL) {
+		ctl_complain("%s: there is no such file: name the cluster's configuration",
+			     target->config);
+		return CTL_EXIT_USAGE;
 	}
-	ca = ca != NULL ? realpath(ca, NULL) : NULL;
-	(void)json_object_set_new(contexts->all, arguments->name,
-				  json_pack("{s:s*, s:s*, s:s*, s:s*, s:s*}", "config", config,
-					    "endpoints", target->endpoints, "cluster",
-					    target->cluster, "api", options->api, "ca", ca));
-	free((char *)ca);
-	free(config);
-	if (contexts->used == NULL && json_object_size(contexts->all) == 1)
-		contexts->used = copy_of(arguments->name);
+	if (context == NULL) {
+		contexts->all =
+			ctl_heap_resize(contexts->all, contexts->count + 1, sizeof(*context));
+		context = &contexts->all[contexts->count++];
+	}
+	*context = (struct dp_context){.name = arguments->name,
+				       .config = target->config != NULL ? config_path : NULL,
+				       .endpoints = target->endpoints,
+				       .cluster = target->cluster,
+				       .api = options->api,
+				       .ca = ca != NULL ? realpath(ca, ca_path) : NULL};
+	if (contexts->used == NULL && contexts->count == 1)
+		contexts->used = arguments->name;
 	return CTL_EXIT_OK;
 }
 
-static enum ctl_exit use(struct ctl_contexts *contexts, const struct ctl_arguments *arguments)
+static enum ctl_exit use(struct dp_contexts *contexts, const struct ctl_arguments *arguments)
 {
 	if (arguments->name != NULL && ctl_contexts_need(contexts, arguments->name) == NULL)
 		return CTL_EXIT_USAGE;
-	free(contexts->used);
-	contexts->used = copy_of(arguments->name);
+	contexts->used = arguments->name;
 	return CTL_EXIT_OK;
 }
 
-static enum ctl_exit forget(struct ctl_contexts *contexts, const struct ctl_arguments *arguments)
+static enum ctl_exit forget(struct dp_contexts *contexts, const struct ctl_arguments *arguments)
 {
 	if (ctl_contexts_need(contexts, arguments->name) == NULL)
 		return CTL_EXIT_USAGE;
-	(void)json_object_del(contexts->all, arguments->name);
-	if (contexts->used != NULL && strcmp(contexts->used, arguments->name) == 0) {
-		free(contexts->used);
+	dp_contexts_remove(contexts, arguments->name);
+	if (is_used(contexts, arguments->name))
 		contexts->used = NULL;
-	}
 	return CTL_EXIT_OK;
 }
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
-	struct ctl_contexts contexts;
+	struct dp_contexts contexts;
 	enum ctl_exit result = ctl_contexts_load(&contexts);
 
 	if (result == CTL_EXIT_OK) {
@@ -171,7 +172,7 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 					       ? contexts.used
 					       : "none; the local configuration applies");
 	}
-	ctl_contexts_fini(&contexts);
+	dp_contexts_fini(&contexts);
 	return result;
 }
 

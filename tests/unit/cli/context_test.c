@@ -44,62 +44,51 @@ static void write_file(const char *text)
 	assert_int_equal(fclose(file), 0);
 }
 
-static void expect(const struct ctl_contexts *contexts, const char *name, const char *key,
-		   const char *expected)
-{
-	const char *value =
-		json_string_value(json_object_get(json_object_get(contexts->all, name), key));
-
-	if (expected == NULL) {
-		assert_null(value);
-	} else {
-		assert_non_null(value);
-		assert_string_equal(value, expected);
-	}
-}
-
 static void no_file_is_no_context(void **state)
 {
-	struct ctl_contexts contexts;
+	struct dp_contexts contexts;
 
 	(void)state;
 	assert_int_equal(ctl_contexts_load(&contexts), CTL_EXIT_OK);
-	assert_int_equal(json_object_size(contexts.all), 0);
+	assert_int_equal(contexts.count, 0);
 	assert_null(contexts.used);
-	ctl_contexts_fini(&contexts);
+	dp_contexts_fini(&contexts);
 }
 
 static void what_was_kept_comes_back(void **state)
 {
-	struct ctl_contexts contexts;
+	struct dp_contexts contexts;
 
 	(void)state;
 	assert_int_equal(ctl_contexts_load(&contexts), CTL_EXIT_OK);
-	(void)json_object_set_new(contexts.all, "prod",
-				  json_pack("{s:s, s:s, s:s}", "endpoints",
-					    "10.0.0.1:7000,10.0.0.2:7000", "cluster", "p", "ca",
-					    "/etc/ssl/ours.pem"));
-	(void)json_object_set_new(contexts.all, "lab",
-				  json_pack("{s:s}", "config", "/a = b/quorate.ini"));
-	contexts.used = strdup("lab");
+	contexts.all = calloc(2, sizeof(*contexts.all));
+	contexts.all[contexts.count++] =
+		(struct dp_context){.name = "prod",
+				    .endpoints = "10.0.0.1:7000,10.0.0.2:7000",
+				    .cluster = "p",
+				    .ca = "/etc/ssl/ours.pem"};
+	contexts.all[contexts.count++] =
+		(struct dp_context){.name = "lab", .config = "/a = b/quorate.ini"};
+	contexts.used = "lab";
 	assert_int_equal(ctl_contexts_save(&contexts), CTL_EXIT_OK);
-	ctl_contexts_fini(&contexts);
+	dp_contexts_fini(&contexts);
 
 	assert_int_equal(ctl_contexts_load(&contexts), CTL_EXIT_OK);
-	assert_int_equal(json_object_size(contexts.all), 2);
+	assert_int_equal(contexts.count, 2);
 	assert_string_equal(contexts.used, "lab");
-	expect(&contexts, "prod", "endpoints", "10.0.0.1:7000,10.0.0.2:7000");
-	expect(&contexts, "prod", "cluster", "p");
-	expect(&contexts, "prod", "ca", "/etc/ssl/ours.pem");
-	expect(&contexts, "prod", "config", NULL);
-	expect(&contexts, "lab", "config", "/a = b/quorate.ini");
+	assert_string_equal(ctl_contexts_need(&contexts, "prod")->endpoints,
+			    "10.0.0.1:7000,10.0.0.2:7000");
+	assert_string_equal(ctl_contexts_need(&contexts, "prod")->cluster, "p");
+	assert_string_equal(ctl_contexts_need(&contexts, "prod")->ca, "/etc/ssl/ours.pem");
+	assert_null(ctl_contexts_need(&contexts, "prod")->config);
+	assert_string_equal(ctl_contexts_need(&contexts, "lab")->config, "/a = b/quorate.ini");
 	assert_null(ctl_contexts_need(&contexts, "pro"));
-	ctl_contexts_fini(&contexts);
+	dp_contexts_fini(&contexts);
 }
 
 static void people_write_the_file_as_well(void **state)
 {
-	struct ctl_contexts contexts;
+	struct dp_contexts contexts;
 
 	(void)state;
 	write_file("\xef\xbb\xbfuse = \"prod\"\r\n\r\n[ prod ] # ours\r\n"
@@ -108,14 +97,29 @@ static void people_write_the_file_as_well(void **state)
 	assert_int_equal(ctl_contexts_load(&contexts), CTL_EXIT_OK);
 	assert_string_equal(contexts.used, "prod");
 	assert_int_equal(ctl_contexts_save(&contexts), CTL_EXIT_OK);
-	ctl_contexts_fini(&contexts);
+	dp_contexts_fini(&contexts);
 	assert_int_equal(ctl_contexts_load(&contexts), CTL_EXIT_OK);
-	assert_int_equal(json_object_size(contexts.all), 1);
-	expect(&contexts, "prod", "endpoints", "10.0.0.1:7000");
-	expect(&contexts, "prod", "cluster", "p");
-	expect(&contexts, "prod", "config", "/a #b/q.ini");
-	expect(&contexts, "prod", "api", NULL);
-	ctl_contexts_fini(&contexts);
+	assert_int_equal(contexts.count, 1);
+	assert_string_equal(ctl_contexts_need(&contexts, "prod")->endpoints, "10.0.0.1:7000");
+	assert_string_equal(ctl_contexts_need(&contexts, "prod")->cluster, "p");
+	assert_string_equal(ctl_contexts_need(&contexts, "prod")->config, "/a #b/q.ini");
+	assert_null(ctl_contexts_need(&contexts, "prod")->api);
+	dp_contexts_fini(&contexts);
+}
+
+static void only_the_last_section_of_a_name_counts(void **state)
+{
+	struct dp_contexts contexts;
+
+	(void)state;
+	write_file("[a]\napi = old\n[b]\nca = b.pem\n[a]\ncluster = new\n");
+	assert_int_equal(ctl_contexts_load(&contexts), CTL_EXIT_OK);
+	assert_int_equal(contexts.count, 2);
+	assert_string_equal(ctl_contexts_need(&contexts, "a")->cluster, "new");
+	assert_null(ctl_contexts_need(&contexts, "a")->api);
+	assert_null(ctl_contexts_need(&contexts, "a")->ca);
+	assert_string_equal(ctl_contexts_need(&contexts, "b")->ca, "b.pem");
+	dp_contexts_fini(&contexts);
 }
 
 static void what_means_nothing_is_refused(void **state)
@@ -127,11 +131,11 @@ static void what_means_nothing_is_refused(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-		struct ctl_contexts contexts;
+		struct dp_contexts contexts;
 
 		write_file(lines[i]);
 		assert_int_equal(ctl_contexts_load(&contexts), CTL_EXIT_USAGE);
-		ctl_contexts_fini(&contexts);
+		dp_contexts_fini(&contexts);
 	}
 }
 
@@ -141,6 +145,7 @@ int main(void)
 		cmocka_unit_test(no_file_is_no_context),
 		cmocka_unit_test(what_was_kept_comes_back),
 		cmocka_unit_test(people_write_the_file_as_well),
+		cmocka_unit_test(only_the_last_section_of_a_name_counts),
 		cmocka_unit_test(what_means_nothing_is_refused),
 	};
 
