@@ -233,8 +233,8 @@ static char *path_of(const struct ctl_arguments *arguments, const struct ctl_act
 		add_segment(&path, brace, arguments);
 	}
 	ctl_heap_add(&path, "%s", at);
-	if (has_parameter(action,
-			  "confirm")) /* The person has typed the name, or has given --yes. */
+	/* The user has typed the name, or has given --yes. */
+	if (has_parameter(action, "confirm"))
 		add_parameter(&path, "confirm", arguments->log.log);
 	QR_ASSERT(!arguments->dry_run || has_parameter(action, "dry_run"));
 	if (arguments->dry_run)

@@ -11,6 +11,7 @@
 #include "control/cli/watch/status_table.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "control/shared/base/labels.h"
 #include "control/shared/base/terminal.h"
 
 #include <stdlib.h>
@@ -154,8 +155,15 @@ static void print_cluster(const struct ctl_cluster *cluster)
 static void print_refused_files(struct ctl_options *options)
 {
 	json_t *status = ctl_api_peek(options, 4 * PATIENCE, "/v1/status?brief=1");
+	json_t *warnings = json_object_get(status, "warnings");
 
-	ctl_status_print_texts(json_object_get(status, "refused_files"), stdout, CTL_STYLE_WARN);
+	for (size_t i = json_array_size(warnings); i-- > 0;) {
+		const char *text = json_string_value(json_array_get(warnings, i));
+
+		if (text == NULL || strstr(text, CTL_LABEL_CA_REFUSED) != text)
+			(void)json_array_remove(warnings, i);
+	}
+	ctl_status_print_texts(warnings, stdout, CTL_STYLE_WARN);
 	json_decref(status);
 }
 

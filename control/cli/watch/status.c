@@ -259,7 +259,7 @@ static bool print_from_daemon(struct ctl_options *options, enum ctl_exit *ret_ex
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	const struct ctl_options *options = arguments->options;
-	uint64_t before = arguments->own->acked; /* acknowledged, at the look before */
+	uint64_t before = arguments->own->acked;
 	enum ctl_exit result = ctl_options_judge(arguments->options);
 
 	if (ctl_options_may_lack_udp(options) && print_from_daemon(arguments->options, &result))

@@ -78,7 +78,6 @@ static unsigned print_more(const struct ctl_row_column *columns, json_t *rows, F
 	return lines;
 }
 
-/* Nodes of an earlier version do not tell of the disk under their data. */
 static bool has_disk(const struct ctl_member *member)
 {
 	return member->has_health && member->health.disk_total_bytes != 0;

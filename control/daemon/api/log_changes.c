@@ -274,8 +274,7 @@ static json_t *choose_nodes(const struct ctl_http_call *call, struct log_request
 	json_t *lists = json_array();
 
 	if (request->asked.nodes != 0)
-		placement->among =
-			request->asked.nodes; /* the request's own choice of nodes wins */
+		placement->among = request->asked.nodes; /* the request's choice wins */
 	/* With a commit quorum of its own, a log may need more than a majority. */
 	if (request->asked.nodes != 0 || request->asked.settings.commit_quorum != 0)
 		placement->absent = 0;

@@ -211,6 +211,10 @@ char *ctl_api_close_cause(const struct ctl_closing *partition)
 		return ctl_heap_print("it has no leader that answers (its nodes: %s)",
 				      ctl_units_nodes(partition->hosts).text);
 	}
+	if (partition->status == QR_UNSUPPORTED) { /* from a leader of release 0.5.0 */
+		return ctl_heap_print("one of its nodes (%s) does not answer",
+				      ctl_units_nodes(partition->hosts).text);
+	}
 	if (partition->status == QR_BUSY) {
 		return ctl_heap_print(
 			"its leader, node %u, has not committed that in time (most "

@@ -9,6 +9,7 @@
 #include "control/daemon/gate/gate.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/json.h"
+#include "control/shared/base/labels.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/archive_findings.h"
 #include "control/shared/cluster/status_json.h"
@@ -72,8 +73,6 @@ static json_t *control_json(const struct ctl_http_call *call, const struct ctl_p
 	X(OBJECT, control, "", control_json(call, picture, json_object_get(object, "nodes")),      \
 	  .of = &control_resource)                                                                 \
 	X(OBJECT, archive, "", ctl_archive_status_json(call->daemon), .of = &ctl_archive_resource) \
-	X(LIST, refused_files, "The warnings about files of --client-ca on this machine",          \
-	  json_array())                                                                            \
 	X(WHOLE, taken_ms, "Since 1970", picture->taken_ms)
 const struct ctl_resource ctl_api_status =
 	CTL_RESOURCE("Status", STATUS, .about = "What 'quorate status -o json' prints, and more",
@@ -97,13 +96,11 @@ static void add_archive_findings(json_t *status)
 
 static void warn_of_client_ca(json_t *status, const char *server, qr_node node)
 {
-	json_t *warning = json_sprintf(
-		"CLIENT CA REFUSED: the %s of node %u cannot use its file of --client-ca, "
-		"and may admit revoked certificates; its output says what to correct",
-		server, node);
-
-	ctl_json_append(json_object_get(status, "refused_files"), json_incref(warning));
-	ctl_json_append(json_object_get(status, "warnings"), warning);
+	ctl_json_append(
+		json_object_get(status, "warnings"),
+		json_sprintf("%s: the %s of node %u cannot use its file of --client-ca, "
+			     "and may admit revoked certificates; its output says what to correct",
+			     CTL_LABEL_CA_REFUSED, server, node));
 }
 
 void ctl_api_get_status(const struct ctl_http_call *call)

@@ -316,8 +316,8 @@ static void run_job(struct job *job)
 	}
 	if (restorer->failed == job->id && restorer->failures >= ATTEMPTS_MAX && job->problem[0]) {
 		char *text = ctl_heap_print(
-			"node %u cannot restore the log: %s. 'quorate restore --log' has "
-			"more options",
+			"node %u cannot restore the log: %s. Any option named here belongs to "
+			"'quorate restore --log'",
 			node, job->problem);
 
 		submit(job, "operation.end",

@@ -21,9 +21,9 @@ json_t *ctl_identity_save(const struct ctl_identity *identity)
 		ctl_json_set(saved, ctl_identity_kinds[kind].plural,
 			     json_deep_copy(identity->things[kind]));
 	}
+	/* The format has no empty table of quotas. */
 	if (json_object_size(ctl_identity_quotas(identity)) == 0)
-		(void)json_object_del(saved,
-				      "quotas"); /* the format has no empty table of quotas */
+		(void)json_object_del(saved, "quotas");
 	for (uint32_t i = 0; i < policy->count; i++) {
 		char hash[HASH_LENGTH + 1];
 

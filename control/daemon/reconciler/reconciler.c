@@ -33,7 +33,7 @@ struct ctl_reconciler {
 	bool has_corrected_peers;
 	bool has_changed_node; /* since the node last got a layout version */
 	char *deleted;	   /* the deleted logs that came with that version; NULL before the first */
-	uint64_t capacity; /* for ctl_reconciler_lacks_room*/
+	uint64_t capacity; /* for ctl_reconciler_lacks_room */
 	char *refusal;	   /* of so many more partitions, by `log room`; or NULL */
 	unsigned refused_count;
 	qr_ns capacity_until_ns;

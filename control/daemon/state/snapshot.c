@@ -1,5 +1,5 @@
 /*
- * All of a state as one JSON object and back, and the digest of it. Tables say what the fields are;
+ * All of a state as one JSON object and back. Tables say what the fields are;
  * docs/formats/control.md shows a snapshot.
  *
  * The file around one is checksummed, and is believed in nothing all the same: every field is read

@@ -10,6 +10,8 @@
 #define CTL_LABEL_ENDS_LATER ": ENDS LATER"
 #define CTL_LABEL_MAY_END_LATER ": may end later"
 
+#define CTL_LABEL_CA_REFUSED "CLIENT CA REFUSED" /* begins a warning in a daemon's status */
+
 #define CTL_LABEL_IDLE "nothing to do" /* begins the autopilot's text while all members serve */
 #define CTL_LABEL_DONE "done: "	       /* in the last text of a partition's change of members */
 #define CTL_LABEL_FILLING "bytes; "    /* begins the text of an operation that fills nodes */

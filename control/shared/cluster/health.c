@@ -800,10 +800,9 @@ static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings 
 		ctl_findings_add(
 			findings,
 			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out. It "
-			"was "
-			"restored differently, or is older than a restore: start it with an empty "
-			"directory if the others serve, and else recover all nodes with the same "
-			"options",
+			"was restored differently, or is older than a restore: start it with an "
+			"empty directory if the others serve, and else recover all nodes with the "
+			"same options",
 			qr_nodes_take(&foreign), witness);
 	}
 }

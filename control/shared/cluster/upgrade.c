@@ -28,7 +28,8 @@ unsigned ctl_upgrade_level(const struct ctl_cluster *cluster)
 	return (unsigned)level;
 }
 
-qr_nodes ctl_upgrade_current_daemons(const struct ctl_cluster *cluster)
+/* The nodes whose control daemons are known to run this release or a later one. */
+static qr_nodes current_daemons(const struct ctl_cluster *cluster)
 {
 	qr_nodes nodes = 0;
 
@@ -106,8 +107,8 @@ static char *find_obstacles(const struct ctl_cluster *cluster,
 	if (!request->is_forced)
 		add_obstacle(&text, gateways.silent, "quorate-kafka", "does not answer");
 	if (!request->is_forced && ctl_cluster_partition(cluster, 0) != NULL) {
-		add_obstacle(&text, current & ~ctl_upgrade_current_daemons(cluster),
-			     "quorate-controld", "is stopped or runs an older release");
+		add_obstacle(&text, current & ~current_daemons(cluster), "quorate-controld",
+			     "is stopped or runs an older release");
 	}
 	if (text[0] != '\0') {
 		ctl_heap_add(&text, ": upgrade and start %s",

@@ -7,8 +7,6 @@
 
 /** The highest level that a node has confirmed; WIRE_LEVEL_UNKNOWN if none has reported one. */
 unsigned ctl_upgrade_level(const struct ctl_cluster *cluster);
-/** The nodes whose control daemons are known to run this release or a later one. */
-qr_nodes ctl_upgrade_current_daemons(const struct ctl_cluster *cluster);
 /** True if a node has started so recently that its daemon may not have reported to it yet. */
 bool ctl_upgrade_awaits_daemon(const struct ctl_cluster *cluster);
 /** Add the reminder of an unconfirmed upgrade, if one is due. */

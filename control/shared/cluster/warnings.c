@@ -145,8 +145,7 @@ static void warn_of_rules(const struct ctl_cluster *cluster, struct ctl_findings
 			findings,
 			"SETTING NOT IN FORCE: %s/%u does not use the engine or commit quorum "
 			"that is set on %s %s; if that lasts, start all its members, and check "
-			"that "
-			"their configuration files agree",
+			"that their configuration files agree",
 			told, partition->partition,
 			qr_nodes_count(nodes) == 1 ? "node" : "the nodes",
 			ctl_units_nodes(nodes).text);

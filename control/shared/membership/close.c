@@ -163,7 +163,7 @@ bool ctl_close_request_archive(const struct ctl_cluster *cluster,
 		ask->context = &is_refused;
 		ask_count++;
 	}
-	if (ctl_query(cluster->name, asks, ask_count, 2 * (qr_ns)ROUND_NS, take_consent) != QR_OK)
+	if (ctl_query(cluster->name, asks, ask_count, 8 * (qr_ns)ROUND_NS, take_consent) != QR_OK)
 		is_refused = true;
 	for (uint32_t i = 0; i < ask_count; i++)
 		is_refused |= !asks[i].done;

@@ -109,8 +109,6 @@ const struct registry_outcome *ctl_registry_outcome_at(const struct ctl_registry
 						       uint32_t position);
 void ctl_registry_outcomes_fini(struct ctl_registry *registry);
 
-/* ---- record.c ---- */
-
 /* ---- owners.c, reports.c. False: refused, and nothing has changed. ---- */
 
 /** `changed` is `registry`, or NULL to rehearse. */
