@@ -86,7 +86,7 @@ def interrupted(daemons):
   with open(backup, "rb") as file:
     check(b"still open" in file.read(), "the backup lacks the last record")
   with open(os.path.join(restored, f"group-{int(group):08x}", "state"), "rb") as slots:
-    equal(slots.read(5)[4], 3, "the format of the restored slots")
+    equal(slots.read(5)[4], 4, "the format of the restored slots")
   check(b"not confirmed" not in nodes.quorate("log", "delete", "half", "--yes").stderr, "the deletion is not confirmed")
 
 

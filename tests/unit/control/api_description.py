@@ -59,6 +59,7 @@ def told_problems():
     codes |= set(re.findall(r'\{QUORATE_\w+, \d{3}, "([a-z-]+)"', text))
     codes |= set(re.findall(r'ctl_registry_refuse\(\s*[\w>-]+,\s*"([a-z-]+)"', text)) - {"stale-report"}  # of daemons
     codes |= {"services-unavailable", "built-in", "in-use", "mode-only-rises", "too-many"}
+    codes |= set(re.findall(r'>problem = "([a-z-]+)"', read(f"{SOURCE}/control/shared/base/envelope.c")))
     state = "".join(read(path) for path in glob.glob(f"{SOURCE}/control/daemon/state/*.c"))
     return codes | set(re.findall(r'ctl_state_refuse\(\s*[\w>-]+,\s*"([a-z-]+)"', state))
 
