@@ -55,7 +55,7 @@ struct wire_endpoint {
 	qr_node node;
 	uint8_t cores;
 	uint16_t port;
-	uint16_t datagram_max; /* the largest that it takes there; 0: an older node does not say */
+	uint16_t datagram_max; /* the largest that it takes there; 0: no ADDRESSES followed */
 	struct qr_ip ip;
 	struct wire_address advertised; /* takes the place of `ip` and `port` outside a NAT */
 	struct wire_address daemon; /* of its control daemon, unless that is at the default port */
@@ -92,12 +92,12 @@ struct wire_description {
 	uint32_t node_count;
 	struct wire_endpoint nodes[WIRE_DESCRIPTION_NODES];
 	uint64_t version; /* of the node's layout: a higher one is newer; 0: it has none */
-	uint64_t digest;  /* of all partitions, without their leaders; 0: an earlier release */
+	uint64_t digest;  /* of all partitions, without their leaders; 0: no VERSION followed */
 	struct qr_span
 		rows; /* instead of `partitions`, if `first` asks for them (rows.h); borrowed */
 };
 
-/** A digest is even if some log has a policy. Those of release 0.3.0 are all odd. */
+/** A digest is even if some log has a policy. */
 static inline bool wire_has_policies(const struct wire_description *description)
 {
 	return description->digest != 0 && description->digest % 2 == 0;
@@ -112,11 +112,11 @@ QR_MUST_USE enum qr_error wire_get_description(const struct wire_message *messag
 
 /*
  * ADDRESSES follows DESCRIPTION in its datagram, and says of the same nodes what that has no room
- * for: IPv6 addresses and datagram_max. Nodes of 0.1.0 send none, and its clients leave it unread.
+ * for: IPv6 addresses and datagram_max.
  *
- * VERSION follows ADDRESSES in the same way, with `version` and `digest`. Release 0.2.0 neither
- * sends nor reads it. ADVERTISED comes last, and only if a node has `advertised` or `daemon`.
- * DESCRIPTION then omits the partitions that would not fit. The functions below handle all three.
+ * VERSION follows ADDRESSES in the same way, with `version` and `digest`. ADVERTISED comes last,
+ * and only if a node has `advertised` or `daemon`. DESCRIPTION then omits the partitions that would
+ * not fit. The functions below handle all three.
  */
 #define WIRE_ADDRESSES 30
 #define WIRE_LAYOUT_VERSION 31
@@ -141,7 +141,7 @@ QR_MUST_USE enum qr_error wire_next_addresses(struct qr_reader *messages,
 #define WIRE_SESSION_QUIET_MS 500u
 #define WIRE_SESSION_NUMBER_BITS 8
 
-/** The member that keeps a log from switching to the format that a request needs. */
+/** Only a leader of 0.5.0 sends this: the member that keeps its log in an older format. */
 struct wire_obstacle {
 	qr_node node;
 	bool is_unreachable; /* and its release is not known; false: it runs an older release */
@@ -181,7 +181,7 @@ QR_MUST_USE enum qr_error wire_next_fence(struct qr_reader *rest, struct wire_fe
 /** The nonce makes a repeated open find the session that the first one made. */
 struct wire_session_open {
 	uint64_t nonce[2];
-	struct qr_span ticket;
+	struct qr_span ticket;	 /* ignored: rights come with the channel's handshake */
 	struct wire_fence fence; /* written with the message, and read by wire_next_fence */
 };
 

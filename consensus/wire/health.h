@@ -80,7 +80,7 @@ struct wire_health {
 	uint32_t key_sum;	       /* seal_keyring_sum */
 	uint64_t settled_ns; /* the agreed time without a leap of the last hour; 0: not known */
 	bool uses_archive;   /* the archive is on, or a log has a local retention */
-	qr_nodes upgraded;   /* all nodes, or daemons of 0.5.0 would withhold features */
+	qr_nodes upgraded;   /* always all nodes: otherwise daemons of 0.5.0 withhold features */
 	uint8_t network;     /* enum wire_network, of the core that answers */
 };
 

@@ -12,7 +12,8 @@
 #include "consensus/base/configuration.h"
 #include "consensus/wire/wire.h"
 
-#define WIRE_CLOSE_FORMAT 3 /* the log format that CLOSE and TRIM need */
+/* As `known` of a TELL, asks whether the leader is ready. Leaders of 0.5.0 read a log format. */
+#define WIRE_CLOSE_FORMAT 3
 
 enum wire_members_op {
 	WIRE_MEMBERS_TELL = 0,
@@ -53,8 +54,8 @@ struct wire_members {
  * OK: it was taken, or asked for nothing new. NOT_LEADER (leader), BUSY: a change is under way or
  * the leader is too new, ask again; STALE: `known` is not the latest any more; NOT_FOUND: a node
  * that does not host the group, or is no voter (TRANSFER); CONFIG: no configuration; NO_SPACE;
- * UNSUPPORTED: a node is too old for the log's format; those of a group that cannot serve. The rest
- * is true whatever the status.
+ * UNSUPPORTED: a leader of 0.5.0 cannot switch the log's format; those of a group that cannot
+ * serve. The rest is true whatever the status.
  */
 struct wire_members_reply {
 	uint64_t request;

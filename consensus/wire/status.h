@@ -90,7 +90,7 @@ struct wire_status_group {
 	X(repaired_entries)                                                                        \
 	X(scrubbed_bytes)
 
-/** Unsupported releases also send the forms in between. `rows` then has the undecoded rest. */
+/** Releases before 0.5.0 also send forms 1 and 2. `rows` then holds the undecoded rest. */
 enum wire_status_form {
 	WIRE_FORM_COUNTERS = 0, /* with `groups` */
 	WIRE_FORM_ROWS = 3,	/* `health`, `role_changes` and `rows` (rows.h) */

@@ -28,7 +28,7 @@ struct dp_disk {
 	struct qr_histogram device_reads;
 };
 
-/** Give completions to the core. Like the next function, returns true if there were any. */
+/** Give completions to the core. Like dp_disk_submit, returns true if there were any. */
 bool dp_disk_reap(struct dp_disk *disk, qr_ns now_ns);
 bool dp_disk_submit(struct dp_disk *disk, qr_ns now_ns);
 /** At the beginning of a turn: the ring knows the groups before the core does. */

@@ -2,9 +2,9 @@
  * The objects of a hosting process and who owns them:
  *
  *   process   has hosted nodes, lcores, the pool and the fabric; the main thread's
- *   host      one hosted node: its data directory, ports, routes, published configuration
- *   runner    one replication core of a host: the pure core, its disk ring, its armed buffers, its
- *             inboxes. After start it belongs to the lcore that polls it.
+ *   host      one hosted node: its data directory, ports, routes, inboxes, published configuration
+ *   runner    one replication core of a host: the pure core, its disk ring, its armed buffers.
+ *             After start it belongs to the lcore that polls it.
  *   lcore     a polling thread: runners and pollers in turn
  *
  * What crosses threads, and how:
@@ -155,7 +155,7 @@ QR_MUST_USE enum qr_error dp_host_open_directory(struct dp_host *host, struct dp
  */
 QR_MUST_USE enum qr_error dp_host_begin(struct dp_host *host, uint32_t above,
 					struct dp_problem *problem);
-/** Its cores: arenas, groups, inboxes. */
+/** Its cores: arenas and groups. */
 QR_MUST_USE enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem);
 /** Takes half-built ones. */
 void dp_host_close(struct dp_host *host);
@@ -202,7 +202,7 @@ QR_MUST_USE enum qr_error dp_host_lose_made(struct dp_host *host, struct dp_prob
 QR_MUST_USE enum qr_error dp_host_open_layout(struct dp_host *host, struct dp_problem *problem);
 void dp_host_close_layout(struct dp_host *host);
 
-/* ---- links.c: its ports and routes ---- */
+/* ---- links.c: its ports, routes and inboxes ---- */
 
 QR_MUST_USE enum qr_error dp_host_open_ports(struct dp_host *host, struct dp_problem *problem);
 void dp_host_close_ports(struct dp_host *host);

@@ -41,7 +41,7 @@ QR_MUST_USE bool dp_process_view(struct dp_process *process, unsigned number,
 /** A group of that core as it was a moment ago. @return false: nothing is known, or there. */
 QR_MUST_USE bool dp_process_view_group(const struct dp_process *process, unsigned number,
 				       uint32_t place, struct dp_group_view *ret_view);
-/** A group that the node knows, or NULL. Threads: the main thread, as for the next function. */
+/** A group that the node knows, or NULL. Threads: the main thread, like dp_host_scrub_of. */
 const struct dp_group_config *dp_host_group(const struct dp_host *host, qr_group group);
 /** The latest pass of the scrub that was asked for. */
 struct dp_scrub_request dp_host_scrub_of(const struct dp_host *host, bool *ret_runs);

@@ -9,7 +9,7 @@
 
 /** How to reach a peer. */
 struct dp_route {
-	uint8_t port; /* position in host.ports */
+	uint8_t port; /* position in dp_links.ports */
 	uint16_t udp_base;
 	struct qr_ip ip;
 };

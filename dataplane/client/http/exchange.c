@@ -107,10 +107,10 @@ static void add_headers(struct dp_exchange *exchange)
 	const struct dp_request *request = exchange->request;
 	char timeout_ms[24];
 
-	for (const char *const *line = request->headers; line != NULL && *line != NULL; line++)
-		dp_exchange_add_header(exchange, "", *line);
 	/* A header without a value only removes libcurl's default. */
 	dp_exchange_add_header(exchange, "Expect:", "");
+	for (const char *const *line = request->headers; line != NULL && *line != NULL; line++)
+		dp_exchange_add_header(exchange, "", *line);
 	if (request->is_call) {
 		dp_exchange_add_header(exchange, "Content-Type:", "");
 	} else { /* Web application firewalls refuse requests without it. */

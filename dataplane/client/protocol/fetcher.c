@@ -375,7 +375,7 @@ static void refused(struct dp_fetcher *fetcher, const struct wire_records *recor
 	enum qr_error status = records->status;
 
 	if (status == QR_VERSION && fetcher->config.attributes && fetcher->config.applied == 0) {
-		/* Only a READ that names this entry gets a base. An empty log lacks it. */
+		/* A base needs this entry in the READ. The first omits it, for an empty log. */
 		fetcher->config.applied = WIRE_READ_BASE_END;
 		fetcher->route.timer_at = 0;
 	} else if (status == QR_DENIED || status == QR_VERSION) {

@@ -135,8 +135,8 @@ bool dp_producer_leave(struct dp_producer *producer, qr_ns now_ns, struct dp_cli
  * The same for a record that may have attributes; both calls can be mixed. record_max_bytes counts
  * what wire_record_measure does, or the value of a record without attributes.
  *
- * If the log's format cannot switch yet, the first record with attributes ends the producer with
- * QR_UNSUPPORTED, after all earlier records have been completed.
+ * If a leader of 0.5.0 cannot switch the log's format yet, the first record with attributes ends
+ * the producer with QR_UNSUPPORTED, after all earlier records have been completed.
  */
 QR_MUST_USE enum qr_error dp_producer_append_record(struct dp_producer *producer,
 						    const struct wire_record *record,

@@ -277,7 +277,7 @@ void dp_wait_expect(const struct dp_core *core, struct dp_group *group);
 void dp_wait_committed(struct dp_core *core, struct dp_group *group);
 /** The group stops serving. Its waiters learn that from the answer to their next WAIT. */
 void dp_wait_forget(struct dp_core *core, const struct dp_group *group);
-/** Notify waiters while the turn has buffers. core->clients.waits.has_news stays true if any are left. */
+/** Notify waiters while the turn has buffers. `has_news` stays true if any are left. */
 void dp_wait_pump(struct dp_core *core);
 
 /* ---- reply_queue.c ---- */

@@ -229,9 +229,6 @@ void dp_producers_open(struct dp_core *core, struct dp_group *group,
 	struct dp_open *waiting;
 	uint32_t row;
 
-	/* A ticket belongs in the channel's handshake. No release has accepted one here. */
-	if (error == QR_OK && open->ticket.size_bytes != 0)
-		error = QR_DENIED;
 	if (error != QR_OK) {
 		dp_opens_reply(core, &request, error);
 		return;

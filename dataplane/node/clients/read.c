@@ -11,7 +11,7 @@
  * The node's gateway gets loans of cached records instead of their bytes (consensus/wire/loan.h).
  * Limits and quotas count lent bytes like sent ones.
  *
- * A client that follows a log has one held read for each partition, often more than core->clients.reads has
+ * A client that follows a log has one held read for each partition, often more than the core has
  * slots. A held read therefore yields its slot to a new read and is parked. Turns ignore a parked
  * read until its group commits or its wait ends.
  */

@@ -3,7 +3,7 @@
  * their disks, or miss the confirmation. Only core 0 talks to peers.
  *
  * A peer that is older than the previous release is *outdated*. It would break rules that it does
- * not know, so the groups ignore it as if it were down.
+ * not know, so from its first heartbeat on, the groups ignore it as if it were down.
  *
  * A crash forgets what the main thread has not stored yet (dataplane/lcore/level.c).
  */
