@@ -38,6 +38,9 @@ static json_t *document_of(struct visit *visit, const char *url,
 			     "%s: its certificate has expired or is not trusted, or the issuer's "
 			     "ca cannot be read",
 			     url);
+	} else if (result->error == QR_TOO_LARGE) {
+		ctl_heap_add(&visit->problem, "%s: its answer is longer than %zu bytes", url,
+			     (size_t)CTL_DISCOVERY_ANSWER_MAX);
 	} else if (answer->status == 0) {
 		ctl_heap_add(&visit->problem, "%s: %s", url, ctl_curl_problem(result));
 	} else if (answer->status != 200) {
