@@ -101,9 +101,10 @@ void ctl_read_moment(void *field, char *text, struct argp_state *state)
 	qr_ns *moment = field;
 	const char *problem = ctl_moment_parse(text, ctl_moment_now(), moment);
 
-	if (problem != NULL)
+	if (problem != NULL) {
 		ctl_usage_refuse(state, "--%s: '%s' %s", ctl_usage_current_item(state)->name, text,
 				 problem);
+	}
 	*moment = qr_later(*moment, 1);
 }
 

@@ -113,9 +113,10 @@ static bool read_choice(const char *choices, const char *text, const struct argp
 	bool is_first = strncmp(text, choices, (size_t)length) == 0 && text[length] == '\0';
 
 	QR_ASSERT(choices[length] == '|');
-	if (!is_first && strcmp(text, choices + length + 1) != 0)
+	if (!is_first && strcmp(text, choices + length + 1) != 0) {
 		ctl_usage_refuse(state, "'%s' is neither '%.*s' nor '%s'", text, length, choices,
 				 choices + length + 1);
+	}
 	return is_first;
 }
 

@@ -52,9 +52,10 @@ static void read_first_group(void *field, char *text, struct argp_state *state)
 {
 	uint64_t group = parse_number(text, state);
 
-	if (group < QR_CREATED_FIRST || group > TOOL_FIRST_GROUP_MAX)
+	if (group < QR_CREATED_FIRST || group > TOOL_FIRST_GROUP_MAX) {
 		argp_error(state, "--first-group takes %d to %u", QR_CREATED_FIRST,
 			   TOOL_FIRST_GROUP_MAX);
+	}
 	*(qr_group *)field = (qr_group)group;
 }
 

@@ -109,9 +109,10 @@ static const struct unit *read_unit(const char **text, const struct unit *units)
 			return NULL;
 		word[length++] = **text;
 	}
-	if (units == times && strcmp(word, "M") == 0)
+	if (units == times && strcmp(word, "M") == 0) {
 		return NULL; /* months, to some: what is kept for six of them is not to go in
 				minutes */
+	}
 	for (; units->word != NULL; units++) {
 		if (strcasecmp(units->word, word) == 0)
 			return units;

@@ -138,15 +138,17 @@ void dp_command_log(const struct dp_command_server *server, char *rest, char *an
 		if (strcmp(verb, "list") == 0 && (is_bare || is_number)) {
 			list_logs(first, (uint32_t)number, answer);
 		} else if (strcmp(verb, "lost") == 0 && is_number) {
-			for (unsigned h = 0; h < server->host_count && error == QR_OK; h++)
+			for (unsigned h = 0; h < server->host_count && error == QR_OK; h++) {
 				error = dp_host_end_loss(server->hosts[h], (qr_group)number,
 							 &problem);
+			}
 			dp_say_outcome(answer, error, &problem);
 		} else if (strcmp(verb, "room") == 0 && is_number && number <= UINT16_MAX) {
 			/* Of each node alone: whether a log goes to several is not known here. */
-			for (unsigned h = 0; h < server->host_count && error == QR_OK; h++)
+			for (unsigned h = 0; h < server->host_count && error == QR_OK; h++) {
 				error = dp_host_has_room(server->hosts[h], (uint32_t)number,
 							 &problem);
+			}
 			dp_say_outcome(answer, error, &problem);
 		} else {
 			dp_say(answer, "error: not a command: " LOG_COMMANDS "\n");

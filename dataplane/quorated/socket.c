@@ -60,9 +60,10 @@ enum qr_error dp_command_open(struct dp_command_server *server, struct dp_proces
 
 	*server = (struct dp_command_server){
 		.process = process, .hosted = hosted, .opened_ns = dp_time_now(), .listener = -1};
-	while (hosted != 0)
+	while (hosted != 0) {
 		server->hosts[server->host_count++] =
 			dp_process_host(process, qr_nodes_take(&hosted));
+	}
 	for (unsigned i = 0; i < DP_COMMAND_CLIENTS_MAX; i++)
 		server->clients[i] = -1;
 	length = snprintf(server->path, sizeof(server->path), "%s/admin-%s.sock", run_dir,

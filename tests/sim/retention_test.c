@@ -101,9 +101,10 @@ static void a_log_grows_no_further_than_it_is_kept(void **state)
 
 static void await_settings(struct story *story, bool awaits)
 {
-	for (qr_node node = 1; node <= 3; node++)
+	for (qr_node node = 1; node <= 3; node++) {
 		story->world.nodes[node].core->cluster.history.own.flags =
 			awaits ? QR_HISTORY_GOVERNED : 0;
+	}
 }
 
 static void a_restored_node_deletes_nothing_before_it_has_its_settings(void **state)

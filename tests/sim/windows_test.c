@@ -157,9 +157,10 @@ static qr_group group_without_readers(const struct story *story)
 	qr_nodes groups = ((qr_nodes)2 << GROUPS) - 2;
 
 	for (uint32_t r = 0; r < core->shared.reader_count; r++) {
-		if (core->shared.readers[r].busy)
+		if (core->shared.readers[r].busy) {
 			groups &=
 				~qr_nodes_of((qr_node)core->shared.readers[r].group->config.group);
+		}
 	}
 	return groups != 0 ? qr_nodes_take(&groups) : 1;
 }

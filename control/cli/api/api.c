@@ -154,9 +154,10 @@ static void gather_all(const struct ctl_options *options, const char *path, json
 		struct dp_daemons_result result = dp_daemons_run_at(api->daemons, &request, i);
 		json_t *answer = result.error == QR_OK ? dp_response_json(&result.response) : NULL;
 
-		if (result.response.status == 0)
+		if (result.response.status == 0) {
 			ctl_json_append(silent, ctl_json_string(json_string_value(
 							json_array_get(api->addresses, i))));
+		}
 		if (answer != NULL) {
 			ctl_json_append(answers, answer);
 			dp_response_fini(&result.response);
@@ -211,9 +212,10 @@ char *ctl_api_ask_unready(struct ctl_options *options, qr_node node)
 	ca = ctl_options_ca(options);
 	request.until_ns = ctl_clock_now() + READY_TIMEOUT;
 	if (dp_daemon_parse(ctl_json_word(about, "control"), ca != NULL, &place, &result.reason) ==
-	    QR_OK)
+	    QR_OK) {
 		result =
 			dp_http_ask(&(struct dp_http_target){.url = place.url, .ca = ca}, &request);
+	}
 	json_decref(about);
 	line = result.error == QR_OK ? strstr(quorate_response_body(&result.response, NULL), "[-]")
 				     : NULL;

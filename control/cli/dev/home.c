@@ -81,9 +81,10 @@ static uint32_t choose_port(const struct ctl_arguments *arguments)
 				? TEMPORARY_PORT + arc4random_uniform(TEMPORARY_PORT)
 				: FIRST_PORT;
 
-	if (arguments->own->port != 0)
+	if (arguments->own->port != 0) {
 		return are_free((uint32_t)arguments->own->port) ? (uint32_t)arguments->own->port
 								: 0;
+	}
 	for (uint32_t n = 0; n < PORT_TRIES; n++, port += NODE_PORTS) {
 		if (are_free(port))
 			return port;

@@ -100,9 +100,10 @@ static void put_dns(struct ctl_page *page, const char *labels, const struct ctl_
 						 "Queries at the daemon's DNS port, by result."};
 
 	ctl_page_family(page, &family);
-	for (unsigned i = 0; dns != NULL && i < CTL_DNS_RESULT_COUNT; i++)
+	for (unsigned i = 0; dns != NULL && i < CTL_DNS_RESULT_COUNT; i++) {
 		ctl_page_sample_with(page, labels, "result", results[i],
 				     (double)ctl_dns_count(dns, i));
+	}
 }
 
 void ctl_metrics_registry(struct ctl_page *page, const char *labels,

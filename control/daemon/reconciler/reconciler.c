@@ -12,6 +12,7 @@
 #include "control/shared/base/thread.h"
 #include "control/shared/cluster/admin.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -124,8 +125,7 @@ static bool list(struct ctl_reconciler *reconciler, struct ctl_reconciler_health
 static void send_command(struct ctl_reconciler *reconciler, const char *command, qr_ns since,
 			 struct ctl_reconciler_health *health)
 {
-	char *timely =
-		ctl_heap_print("before %llu %s", (unsigned long long)(since + 2 * FRESH), command);
+	char *timely = ctl_heap_print("before %" PRIu64 " %s", since + 2 * FRESH, command);
 	struct reply reply = ask(reconciler, timely);
 
 	reconciler->has_changed_node = true;

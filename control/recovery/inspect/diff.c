@@ -182,9 +182,10 @@ static void print_text(const struct comparison *comparison)
 		(void)printf("; entry %llu differs, committed up to %llu", same + 1,
 			     (unsigned long long)comparison->commit);
 	}
-	if (comparison->before.index != 0)
+	if (comparison->before.index != 0) {
 		(void)printf(", from entry %llu on",
 			     (unsigned long long)comparison->before.index + 1);
+	}
 	if (comparison->apart)
 		(void)printf("; nothing was compared: one ends before another begins");
 	(void)printf("\n");

@@ -247,8 +247,9 @@ json_t *ctl_json_read_file(const char *path, char **ret_problem)
 	}
 	value = json_loads(file.text, JSON_REJECT_DUPLICATES, &error);
 	dp_text_fini(&file);
-	if (value == NULL) /* The parser's message might quote a secret. */
+	if (value == NULL) { /* The parser's message might quote a secret. */
 		*ret_problem = ctl_heap_print("%s:%d: not JSON, or a member comes twice", path,
 					      error.line);
+	}
 	return value;
 }

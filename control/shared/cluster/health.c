@@ -635,8 +635,9 @@ static bool needs_no_vote(const struct ctl_cluster *cluster, const struct ctl_re
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, replica->group.group);
 	const struct wire_health_peer *peer = ctl_cluster_follower(leader, replica->node);
 
-	if (leader != NULL &&
-	    !qr_nodes_has(qr_configuration_members(&leader->group.configuration), replica->node))
+	if (leader == NULL)
+		return false;
+	if (!qr_nodes_has(qr_configuration_members(&leader->group.configuration), replica->node))
 		return true;
 	return peer != NULL && peer->follows && replica->group.commit < leader->group.commit &&
 	       qr_nodes_has(leader->group.configuration.learners, replica->node);

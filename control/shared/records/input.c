@@ -191,9 +191,10 @@ static bool load_object(struct ctl_input *input, struct qr_span line, size_t fla
 			? json_loadb((const char *)text.data, text.size_bytes, flags, &error)
 			: ctl_json_load_bounded(text, flags, input->choices->key_field, &error);
 	free(copy);
-	if (input->object == NULL)
+	if (input->object == NULL) {
 		return refuse(input, "is not JSON (%s): %s", error.text,
 			      advise(line, (size_t)error.position));
+	}
 	return json_is_object(input->object) || refuse(input, "is an array: %s", advise(line, 0));
 }
 

@@ -453,9 +453,10 @@ struct ctl_authorities *ctl_authorities_parse(struct qr_span text, char **ret_pr
 	struct parser parser = {
 		.at = copy, .line = 1, .blocks = ctl_heap_take(1, sizeof(struct block))};
 
-	if (problem != NULL)
+	if (problem != NULL) {
 		parser.problem =
 			ctl_heap_print("it %s; convert other forms, such as DER, to PEM", problem);
+	}
 	if (parser.problem != NULL || !read_blocks(&parser) || !add_lists(&parser, authorities) ||
 	    !add_authorities(&parser, authorities)) {
 		QR_ASSERT(parser.problem != NULL);

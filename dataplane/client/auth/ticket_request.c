@@ -130,9 +130,10 @@ static enum qr_error end_exchange(struct dp_ticket_request *request, CURLcode co
 {
 	enum qr_error error = dp_exchange_end(&request->exchange, code);
 
-	if (error != QR_OK)
+	if (error != QR_OK) {
 		(void)dp_reason_give(ret_reason, error, "no ticket: %s",
 				     request->result.reason.text);
+	}
 	return error == QR_OK || error == QR_CONFIG ? error : QR_TIMED_OUT;
 }
 

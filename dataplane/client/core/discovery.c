@@ -216,9 +216,10 @@ static enum qr_error ask_daemon(struct dp_discovery *found, const struct dp_cont
 		error = dp_daemons_find(daemons, NULL, reason);
 	if (error == QR_OK)
 		error = dp_daemons_ask(daemons, &request, &response, reason);
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		error = take_answer(found, &response, daemons->all[daemons->current].address,
 				    reason);
+	}
 	dp_daemons_destroy(daemons);
 	dp_response_fini(&response);
 	dp_bytes_fini(&path);

@@ -198,9 +198,10 @@ void dp_asker_run(struct dp_asker *asker, struct dp_ask *asks, size_t ask_count,
 		now_ns = dp_time_now();
 		is_denied = dp_access_turn(asker->access, now_ns) != QR_OK;
 		/* The timeout is meant for the nodes, so it pauses while a daemon is asked. */
-		if (dp_access_is_waiting(asker->access, now_ns))
+		if (dp_access_is_waiting(asker->access, now_ns)) {
 			deadline_ns =
 				qr_earlier(now_ns, began_ns + asker->ticket_grace_ns) + timeout_ns;
+		}
 		for (struct dp_ask *ask = asks; ask < asker->asks_end; ask++) {
 			if (is_open(ask) && is_denied)
 				give_up(ask, QR_DENIED, 0, now_ns);

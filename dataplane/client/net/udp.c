@@ -168,9 +168,10 @@ static void send_to_socket(struct dp_udp *udp, const struct dp_client_tx *tx, un
 
 		if (messages[i].msg_hdr.msg_namelen != 0)
 			cause = qr_burst_send(&socket, &messages[i], 1) == 0 ? errno : 0;
-		if (cause == EADDRNOTAVAIL || cause == ENETUNREACH || cause == EAFNOSUPPORT)
+		if (cause == EADDRNOTAVAIL || cause == ENETUNREACH || cause == EAFNOSUPPORT) {
 			report(udp, &tx[i].place,
 			       (struct dp_rejection){QR_IO, .send_errno = cause});
+		}
 	}
 	if (socket.has_failed)
 		take_refusals(udp);

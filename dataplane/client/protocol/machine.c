@@ -393,9 +393,10 @@ struct dp_rejection dp_client_receive(struct dp_client *client, struct qr_span d
 		client->stats.drops++;
 	}
 	if (error == QR_DENIED || ((error == QR_VERSION || error == QR_FOREIGN) &&
-				   receive_refusal(client, datagram, &arrival, error)))
+				   receive_refusal(client, datagram, &arrival, error))) {
 		return (struct dp_rejection){error, arrival.header.from, arrival.hint,
 					     arrival.is_shut, 0};
+	}
 	return (struct dp_rejection){0};
 }
 

@@ -272,9 +272,10 @@ static void put(struct qr_writer *writer, const struct dp_pending *pending)
 		wire_put_describe(writer, &describe);
 	} else if (pending->type == WIRE_STATUS) {
 		wire_put_status(writer, &status);
-		if (pending->confirms_level)
+		if (pending->confirms_level) {
 			wire_put_level(writer, &(struct wire_level){WIRE_LEVEL_NEWEST,
 								    WIRE_LEVEL_NEWEST, 0});
+		}
 	} else if (pending->type == WIRE_PATH) {
 		wire_put_path(writer, &pending->path);
 	} else if (pending->type == WIRE_READ) {

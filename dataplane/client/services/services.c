@@ -111,7 +111,7 @@ enum qr_error dp_services_take(const struct quorate_services *services, const vo
 		return QR_CONFIG;
 	if (given != NULL)
 		memcpy(&head.size, given, sizeof(head.size));
-	if (dp_check_size(head.size, sizeof(head)) != QUORATE_OK)
+	if (dp_check_size(head.size, sizeof(head)) != QUORATE_OK || given == NULL)
 		return QR_CONFIG;
 	if (dp_check_members(given, head.size, own_bytes) != QUORATE_OK)
 		return QR_UNSUPPORTED;

@@ -129,14 +129,16 @@ static enum qr_error wait_or_refuse(const struct dp_core *core, struct dp_read *
 	qr_ns waited_ns = slot != NULL ? core->now_ns - slot->changed_ns : KEEP_NS;
 	uint32_t scans = 0;
 
-	for (uint32_t s = 0; s < DP_RECALLS_MAX && slot == NULL; s++)
+	for (uint32_t s = 0; s < DP_RECALLS_MAX && slot == NULL; s++) {
 		waited_ns = qr_later(waited_ns,
 				     core->now_ns - core->clients.recalls.slots[s].changed_ns);
+	}
 	if (waited_ns >= STAY_NS)
 		return QR_NOT_FOUND;
-	for (uint32_t r = 0; r < DP_READS_MAX && read->ahead != NULL; r++)
+	for (uint32_t r = 0; r < DP_READS_MAX && read->ahead != NULL; r++) {
 		scans += core->clients.reads[r].ahead != NULL &&
 			 core->clients.reads[r].awaits_recall;
+	}
 	read->awaits_recall =
 		read->ahead != NULL ? scans < WAITING_SCANS_MAX : waited_ns < DP_RECALL_HOLD_NS;
 	if (read->awaits_recall)

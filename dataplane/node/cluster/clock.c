@@ -56,9 +56,10 @@ static uint32_t sorted_readings(const struct dp_core *core,
 {
 	uint32_t count = 0;
 
-	if (core->cluster.wall_ns != 0)
+	if (core->cluster.wall_ns != 0) {
 		insert(readings, count++, core->cluster.wall_ns - core->cluster.wall_at_ns,
 		       core->config.node);
+	}
 	for (uint32_t p = 0; p < core->peer_count; p++) {
 		const struct dp_clock_reading *reading = &core->cluster.clock.readings[p];
 

@@ -224,9 +224,10 @@ void dp_repair_fetched(struct dp_core *core, struct dp_group *group, const struc
 void dp_repair_pump(struct dp_core *core)
 {
 	if (core->repairs.repair.group != NULL &&
-	    core->repairs.repair.group->phase != DP_PHASE_CLOSING)
+	    core->repairs.repair.group->phase != DP_PHASE_CLOSING) {
 		dp_group_touch(
 			core->repairs.repair.group); /* so that the turn submits its writes */
+	}
 	pump_repair(core);
 	dp_scrub_pump(core);
 }

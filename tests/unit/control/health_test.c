@@ -737,10 +737,11 @@ static void a_brief_status_leaves_out_only_what_is_well(void **state)
 
 	(void)state;
 	assert_int_equal(replicas_in_brief(), NODES); /* nodes that do not tell their health */
-	for (unsigned i = 0; i < NODES; i++)
+	for (unsigned i = 0; i < NODES; i++) {
 		*leader = (struct wire_health_group){
 			.peer_count = 2,
 			.peers = {{.node = 1, .follows = true}, {.node = 3, .follows = true}}};
+	}
 	assert_int_equal(replicas_in_brief(), 0);
 
 	leader->peers[0].lag_bytes = 4096;

@@ -141,16 +141,18 @@ static void an_outdated_client_gets_times_but_no_records(void **state)
 	for (uint32_t max_bytes = 0; max_bytes < 2; max_bytes++) {
 		struct qr_writer writer = begin();
 
-		for (unsigned copy = 0; copy < WIRE_READ_COPIES_TIME; copy++)
+		for (unsigned copy = 0; copy < WIRE_READ_COPIES_TIME; copy++) {
 			wire_put_read(&writer, group()->config.group,
 				      &(struct wire_read){.request = 1, .max_bytes = max_bytes});
+		}
 		rig_send(rig, 0, &writer);
 		assert_int_equal(rig->core->clients.read_count, max_bytes == 0);
 		assert_int_equal(rig->core->clients.reply_count, max_bytes != 0);
-		if (max_bytes != 0)
+		if (max_bytes != 0) {
 			assert_int_equal(rig->core->clients.replies[rig->core->clients.reply_head]
 						 .records.status,
 					 QR_VERSION);
+		}
 		rig_drain(rig);
 	}
 }
