@@ -21,7 +21,8 @@ def a_lost_disk_reuses_no_offset(site):
   folder.mkdir()
   for name in ("quorate.ini", "cluster.key"):
     shutil.copy(old / name, folder)
-  site.start(4, 4)
+  site.nodes.start(4)
+  site.daemons.start(4)  # It is not ready while its node has a closed replica.
   wait_for(lambda: site.nodes.replicas("lone").get(4, {}).get("condition") == "CORRUPT", PATIENCE_S, "a closed replica")
   site.nodes.quorate("log", "delete", "lone", "--force", "--yes")
   site.nodes.quorate("log", "create", "lone", "--nodes", "4")
