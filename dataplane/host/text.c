@@ -14,25 +14,29 @@ static const char *const blanks[] = {
 	"\u2009", "\u200a", "\u200b", "\u202f", "\u205f", "\u2060", "\u3000", "\ufeff",
 };
 
-static bool begins_with(struct qr_span bytes, const char *mark)
+static bool begins_with(struct qr_span bytes, const char *mark, size_t mark_bytes)
 {
-	return bytes.size_bytes >= strlen(mark) && memcmp(bytes.data, mark, strlen(mark)) == 0;
+	return bytes.size_bytes >= mark_bytes && memcmp(bytes.data, mark, mark_bytes) == 0;
 }
 
-bool dp_text_skip_mark(struct qr_span *bytes)
+const char *dp_text_skip_mark(struct qr_span *bytes)
 {
-	if (!begins_with(*bytes, "\xef\xbb\xbf"))
-		return !begins_with(*bytes, "\xff\xfe") && !begins_with(*bytes, "\xfe\xff");
-	*bytes = (struct qr_span){bytes->data + 3, bytes->size_bytes - 3};
-	return true;
+	if (begins_with(*bytes, "\xff\xfe\0\0", 4) || begins_with(*bytes, "\0\0\xfe\xff", 4))
+		return "is UTF-32: convert it with 'iconv -f UTF-32 -t UTF-8'";
+	if (begins_with(*bytes, "\xff\xfe", 2) || begins_with(*bytes, "\xfe\xff", 2))
+		return "is UTF-16: convert it with 'iconv -f UTF-16 -t UTF-8'";
+	if (begins_with(*bytes, "\xef\xbb\xbf", 3))
+		*bytes = (struct qr_span){bytes->data + 3, bytes->size_bytes - 3};
+	return NULL;
 }
 
 const char *dp_text_decode(struct qr_span bytes, char *ret_text)
 {
+	const char *problem = dp_text_skip_mark(&bytes);
 	uint8_t previous = 0;
 
-	if (!dp_text_skip_mark(&bytes))
-		return DP_TEXT_UTF16;
+	if (problem != NULL)
+		return problem;
 	for (size_t i = 0; i < bytes.size_bytes; i++) {
 		const uint8_t byte = bytes.data[i];
 

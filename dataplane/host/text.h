@@ -1,6 +1,7 @@
 /*
  * The one reader of text that people save. Text is UTF-8, with or without a byte order mark.
- * UTF-16 is refused by its mark, and nothing is guessed from the content.
+ * UTF-16 and UTF-32 are refused by their marks, and nothing is guessed from the content. Every
+ * problem is worded to follow the name of a file, or "it".
  */
 #ifndef DP_HOST_TEXT_H
 #define DP_HOST_TEXT_H
@@ -10,9 +11,6 @@
 
 #include <sys/stat.h>
 
-/* Every problem in this header is worded to follow the name of a file, or "it". */
-#define DP_TEXT_UTF16 "is UTF-16: convert it with 'iconv -f UTF-16 -t UTF-8'"
-
 struct dp_text_file {
 	char *text;	   /* as dp_text_decode leaves it */
 	size_t size_bytes; /* of the file */
@@ -20,8 +18,8 @@ struct dp_text_file {
 	char problem[96];
 };
 
-/** Skip UTF-8's byte order mark. Returns false if the bytes begin with the mark of UTF-16. */
-QR_MUST_USE bool dp_text_skip_mark(struct qr_span *bytes);
+/** Skip UTF-8's byte order mark. Returns NULL, or the problem with another encoding's mark. */
+QR_MUST_USE const char *dp_text_skip_mark(struct qr_span *bytes);
 /**
  * Turn bytes into a string without a byte order mark, whose lines end with '\n'.
  * @param ret_text  has room for the bytes and a NUL; it may be `bytes.data`.

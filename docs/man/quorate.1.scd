@@ -754,7 +754,7 @@ See _operations/health.md_, and for *doctor* _operations/network.md_ and _operat
 See _records.md_, _conditions.md_, _elections.md_ and _groups.md_ in _develop_, and _consumer-groups.md_ and _transactions.md_ in _operations_.
 
 *append*
-	Each record leaves at once, and may be empty. Its key, headers and timestamp count towards its size. Except with *--raw*, the command refuses input with the byte order mark of UTF-16.
+	Each record leaves at once, and may be empty. Its key, headers and timestamp count towards its size. Except with *--raw*, the command refuses input with the byte order mark of UTF-16 or UTF-32.
 	It prints a note if values keep the mark of UTF-8, or the CR of CR LF. *-K*, *--key-field* and *-i json* skip that mark and blank lines.
 	An empty input still needs a quorum and the right to append, in the named partition or in all, so *append* _LOG_ *</dev/null* is a probe.
 	- *-K* splits at the first _TEXT_, and stops at a line without it. _TEXT_ has up to 16 bytes, and may hold \\t, \\n, \\r, \\0, \\\\ and \\xHH. Quotes and CR are ordinary bytes.

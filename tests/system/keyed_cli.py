@@ -270,9 +270,9 @@ def positions_name_their_log(nodes):
 def encodings(nodes):
   """plain `append` refuses UTF-16, and names what else it keeps of a Windows file"""
   begin = ends(nodes, "demo")
-  for encoding in ("utf-16-le", "utf-16-be"):
+  for encoding in ("utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be"):
     for word in ("paid", "Оплачен", "大阪上町"):
-      refused(nodes, FAILED, "is UTF-16", "append", "demo", data=f"\ufeff{word}\r\n".encode(encoding))
+      refused(nodes, FAILED, f"is {encoding[:6].upper()}", "append", "demo", data=f"\ufeff{word}\r\n".encode(encoding))
   equal(ends(nodes, "demo"), begin, "the end of the log")
   nodes.quorate("append", "demo", "--raw", input="paid\n".encode("utf-16"))
   equal(nodes.quorate("read", "demo", "--raw", *begin).stdout, "paid\n".encode("utf-16"), "the raw bytes")

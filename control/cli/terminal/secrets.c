@@ -20,6 +20,7 @@
 static char *read_line(int fd, const char *source, const char *what)
 {
 	char *line = ctl_heap_take(CTL_SECRETS_MAX + 2, 1);
+	const char *problem;
 	struct qr_span text;
 	size_t length = 0;
 	ssize_t got = 0;
@@ -28,10 +29,11 @@ static char *read_line(int fd, const char *source, const char *what)
 	       line[length] != '\n' && line[length] != '\0')
 		length++;
 	text = (struct qr_span){(uint8_t *)line, length};
+	problem = dp_text_skip_mark(&text);
 	if (got < 0) {
 		ctl_complain("no %s from %s: %s", what, source, strerrordesc_np(errno));
-	} else if (!dp_text_skip_mark(&text)) {
-		ctl_complain("%s " DP_TEXT_UTF16, source);
+	} else if (problem != NULL) {
+		ctl_complain("%s %s", source, problem);
 	} else if (length > CTL_SECRETS_MAX || (got == 1 && line[length] == '\0')) {
 		ctl_complain("%s holds no %s: give one line of text, of %d bytes at most", source,
 			     what, CTL_SECRETS_MAX);

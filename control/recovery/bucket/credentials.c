@@ -36,9 +36,10 @@ static enum qr_error read_file(const struct archive_credential_source *source,
 	line = archive_s3_parse_credentials(credentials->file, source->place->profile,
 					    credentials->values);
 	if (line != 0) {
-		return store_problem_set(problem, QR_DENIED,
-					 "%.150s:%u: expected [PROFILE] or KEY = VALUE",
-					 source->path, line);
+		return store_problem_set(
+			problem, QR_DENIED,
+			"%.150s:%u: expected [PROFILE] or KEY = VALUE, with matching quotes",
+			source->path, line);
 	}
 	if (credentials->values[ARCHIVE_KEY_ID][0] != '\0') /* as in AWS's tools, keys come first */
 		credentials->values[ARCHIVE_PROCESS] = "";

@@ -388,11 +388,12 @@ static bool check_encoding(struct ctl_input *input, struct qr_span *line)
 {
 	const char *raw = input->is_http ? "application/octet-stream" : "--raw";
 	struct qr_span text = *line;
+	const char *problem = dp_text_skip_mark(&text);
 
 	if (input->is_plain && input->is_raw)
 		return true;
-	if (!dp_text_skip_mark(&text)) {
-		return refuse(input, DP_TEXT_UTF16 "%s%s",
+	if (problem != NULL) {
+		return refuse(input, "%s%s%s", problem,
 			      input->is_plain ? ", or keep its bytes with " : "",
 			      input->is_plain ? raw : "");
 	}

@@ -53,6 +53,8 @@ static void nothing_else_is_guessed(void **state)
 	(void)state;
 	EXPECT("\xff\xfe\x1e\x04", QR_CONFIG, "is UTF-16: convert");
 	EXPECT("\xfe\xff\0a", QR_CONFIG, "is UTF-16: convert");
+	EXPECT("\xff\xfe\0\0\x1e\x04\0\0", QR_CONFIG, "is UTF-32: convert");
+	EXPECT("\0\0\xfe\xff\0\0\0a", QR_CONFIG, "is UTF-32: convert");
 	EXPECT("[\0a\0]\0", QR_CONFIG, "zero byte");
 	EXPECT("1234567890123", QR_CONFIG, "more than");
 	assert_int_equal(dp_text_read(open("/dev/null/a", O_RDONLY | O_CLOEXEC), 12, &file),

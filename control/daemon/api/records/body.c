@@ -242,9 +242,12 @@ enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 	uint8_t *lines = NULL;
 
 	/* A reader of JSON may ignore the mark of UTF-8: RFC 8259 §8.1. */
-	if ((body->type == CTL_BODY_JSON || body->type == CTL_BODY_NDJSON) &&
-	    !dp_text_skip_mark(&bytes))
-		return refuse(body, QR_MALFORMED, 1, DP_TEXT_UTF16);
+	if (body->type == CTL_BODY_JSON || body->type == CTL_BODY_NDJSON) {
+		const char *encoding_problem = dp_text_skip_mark(&bytes);
+
+		if (encoding_problem != NULL)
+			return refuse(body, QR_MALFORMED, 1, encoding_problem);
+	}
 	if (body->type == CTL_BODY_JSON) {
 		lines = ctl_heap_take(2 * bytes.size_bytes + 1, 1);
 		bytes = (struct qr_span){lines, flatten(bytes, lines)};
