@@ -98,9 +98,15 @@ def rolling_upgrade():
                     if current and released in builds.values():
                         refused = confirm(nodes, daemons, current[0], check=False)
                         check(refused.returncode == 1 and b"runs an older release" in refused.stderr, f"with {builds}: {refused}")
+                    if not current:
+                        refused = confirm(nodes, daemons, node, check=False)
+                        check(refused.returncode == 1 and b"runs an older release" in refused.stderr, f"at a released daemon: {refused}")
         equal(machines.count_in(client, "counter"), count, "the state of a new instance")
         check(b"UPGRADE NOT CONFIRMED" in nodes.quorate("status", check=False).stdout, "no reminder")
         equal(json.loads(confirm(nodes, daemons, 1, "-o", "json").stdout)["before"], "0.5.0", "the release whose formats the cluster kept")
+        change(nodes, daemons, 3, released)
+        nodes.build = tap.BUILD
+        check(b"OLDER RELEASE: node 3" in nodes.quorate("status").stdout, "no warning of a node that went back after the confirmation")
         nodes.wait_progress()
         for source in sources:
             source.finish()
@@ -269,6 +275,9 @@ def a_rolling_upgrade_from_an_older_release_loses_nothing():
         nodes.start()
         nodes.wait_healthy()
         with Stream(nodes, "one", rate=500) as stream:
+            nodes.build = tap.BUILD
+            refused = nodes.quorate("node", "can-stop", "1", "--wait", check=False)
+            check(refused.returncode == 3 and b"rolling upgrade" in refused.stdout, f"the guard of the rolling upgrade: {refused}")
             for node in nodes.nodes:
                 if node == 1:
                     nodes.wait_progress()

@@ -5,6 +5,7 @@
 #include "control/cli/terminal/rows.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define TIMEOUT_NS 30000000000u
 
@@ -62,6 +63,13 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	/* No daemon has answered. */
 	if (result == CTL_EXIT_UNHEALTHY)
 		result = ask_nodes(arguments, &answer);
+	/* A daemon of the previous release knows of nothing to confirm. */
+	if (result == CTL_EXIT_OK && strverscmp(ctl_json_word(answer, "release"),
+						wire_level_row(WIRE_LEVEL_NEWEST)->release) < 0) {
+		ctl_complain("the control daemon that answered runs an older release: upgrade and "
+			     "start all programs first");
+		result = CTL_EXIT_FAILED;
+	}
 	if (result == CTL_EXIT_OK && arguments->options->json) {
 		ctl_rows_print_json(answer, arguments->options);
 	} else if (result == CTL_EXIT_OK) {

@@ -130,7 +130,7 @@ static void explain_all(const struct ctl_cluster *cluster, const struct obstacle
 	X(NODE, node, "", question.node)                                                           \
 	X(FLAG, can_stop, "No partition would stop with it", reasons.count == 0)                   \
 	X(FLAG, final, "There is nothing to wait for",                                             \
-	  reasons.count == 0 || obstacles.too_few_voters.count != 0)                               \
+	  reasons.count == 0 || obstacles.too_few_voters.count != 0 || is_final)                   \
 	X(LIST, reasons, "Each names the cause and the next step", ctl_findings_json(&reasons))
 const struct ctl_resource ctl_stopping_resource = CTL_RESOURCE("CanStop", STOPPING);
 
@@ -138,6 +138,7 @@ json_t *ctl_stopping_judge(const struct ctl_cluster *cluster, struct ctl_stoppin
 {
 	struct obstacles obstacles = {0};
 	struct ctl_findings reasons = {0};
+	bool is_final = false;
 	json_t *answer;
 
 	QR_ASSERT(ctl_cluster_member(cluster, question.node) != NULL);
@@ -155,6 +156,11 @@ json_t *ctl_stopping_judge(const struct ctl_cluster *cluster, struct ctl_stoppin
 		}
 	}
 	explain_all(cluster, &obstacles, &reasons);
+	if (!question.is_forced && ctl_cluster_member(cluster, question.node)->is_unsupported) {
+		ctl_findings_add(&reasons, "its release cannot run beside this one, so a rolling "
+					   "upgrade would stop the cluster; see 'quorate status'");
+		is_final = true;
+	}
 	answer = CTL_OBJECT(STOPPING);
 	ctl_findings_fini(&reasons);
 	return answer;

@@ -59,6 +59,15 @@ void ctl_upgrade_remind(const struct ctl_cluster *cluster, struct ctl_findings *
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		const struct ctl_member *member = &cluster->members[i];
 
+		if (member->level.newest != WIRE_LEVEL_UNKNOWN && member->level.newest < level) {
+			ctl_findings_add(
+				warnings,
+				"OLDER RELEASE: node %u runs release %s, but the cluster has "
+				"confirmed %s; upgrade that machine",
+				member->endpoint.node,
+				wire_level_row(member->level.newest)->release,
+				wire_level_row(level)->release);
+		}
 		if (member->level.newest <= level ||
 		    (level == WIRE_LEVEL_UNKNOWN &&
 		     member->cores[0].status.uptime_ns < FOUNDING_NS))
