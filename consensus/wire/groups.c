@@ -1,5 +1,6 @@
 /* CURSOR, HEARTBEAT and their replies. Owns no state. The byte tables are docs/formats/wire.md. */
 #include "consensus/wire/groups.h"
+#include "consensus/base/assert.h"
 #include "consensus/wire/message.h"
 
 enum reply_flag { IS_CLAIMED = 1, HAS_AGES = 2, HAS_PAGE = 4 };
@@ -89,6 +90,7 @@ void wire_put_cursor_reply(struct qr_writer *writer, qr_group group,
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_CURSOR_REPLY, group);
 
+	QR_ASSERT(reply->has_page || reply->next_slot < QR_CURSORS_SMALL);
 	qr_write_u64(writer, reply->request);
 	qr_write_u8(writer, (uint8_t)reply->status);
 	qr_write_u8(writer, reply->leader);

@@ -1,4 +1,4 @@
-/* The tables that clients fill, beyond their size in release 0.3.0 and up to their limits. */
+/* The tables that clients fill, beyond their size in log format 3 and up to their limits. */
 #include "dataplane/node/clients/clients.h"
 #include "tests/sim/story.h"
 
@@ -64,6 +64,21 @@ static bool create(uint32_t number)
 		story_run(story, STORY_MS);
 	}
 	return false;
+}
+
+/* The reply's encoder asserts what the clients' decoder demands. */
+static void groups_in_high_slots_can_be_read(void **state)
+{
+	(void)state;
+	begin(9, ROWS);
+	for (uint32_t number = 0; number < 2 * QR_CURSORS_SMALL; number++) {
+		const struct wire_cursor request =
+			request_of(story_leader(story), WIRE_CURSOR_GET, number / 4 * 3);
+
+		assert_true(create(number));
+		post(story_leader(story), &request);
+	}
+	story_end(story);
 }
 
 static bool is_current(qr_node node)
@@ -166,6 +181,7 @@ static void relayed_leases_leave_room_and_all_leases_expire(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(groups_in_high_slots_can_be_read),
 		cmocka_unit_test(many_groups_survive_cuts_snapshots_and_power_failures),
 		cmocka_unit_test(relayed_leases_leave_room_and_all_leases_expire),
 	};

@@ -57,7 +57,7 @@ static void answer(struct dp_core *core, const struct dp_group *group,
 		head.tail = store_log_tail(group->log);
 	}
 	if (head.status == QR_OK && slot != DP_ROW_NONE) {
-		uint32_t next = next_listed(group, slot + 1);
+		uint32_t next = head.has_page ? next_listed(group, slot + 1) : DP_ROW_NONE;
 
 		head.cursor = *committed(group, slot);
 		head.next_slot = next != DP_ROW_NONE ? next : 0;
