@@ -70,7 +70,8 @@ static enum ctl_exit complain(int error, uint64_t line)
 		ctl_complain("%s, with a longer --max-open if the input was slow" NOTHING,
 			     quorate_reason());
 		return CTL_EXIT_ABORTED;
-	} else if (error == QUORATE_TOO_LARGE && dp_admin_cause() == DP_CAUSE_OWN_LIMIT) {
+	} else if (error == QUORATE_TOO_LARGE && (dp_admin_cause() == DP_CAUSE_OWN_LIMIT ||
+						  dp_admin_cause() == DP_CAUSE_UNKNOWN)) {
 		char subject[32] = "a line"; /* the library's advice names a setting of its own */
 
 		if (line != 0)
