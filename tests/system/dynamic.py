@@ -355,6 +355,8 @@ def who_was_removed_has_no_vote():
         nodes.start()
         tell(nodes, opening(FIRST, "moves"))
         nodes.leader("moves")
+        for node in (1, 2, 3):  # A founder that opens the log late votes only after it has heard all others.
+            nodes.wait_voter(node, "moves")
         nodes.kill(2)
         tell(nodes, opening(FIRST, "moves", hosts=everybody), to=(1, 3, 4))
         admit(nodes, "moves", 4, instead_of=3)
