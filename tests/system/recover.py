@@ -184,7 +184,8 @@ def test_old_machine(nodes):
   nodes.daemons.wait_ready()
   wait_for(lambda: nodes.quorate("cluster", "rebalance", "--replicas", "3", check=False).returncode == 0, 60, "node 3 has joined, and gets replicas")
   for log in ("_control", "demo", "orders"):
-    nodes.wait_voter(3, log)
+    for node in nodes.nodes:
+      nodes.wait_voter(node, log)
   nodes.wait_healthy()
   equal(read(nodes, "orders"), ["early", "late", "without 1", "recovered"], "the created log")
   nodes.archive.wait_restorable()
