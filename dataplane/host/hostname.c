@@ -127,7 +127,8 @@ void dp_hostname_resolve(struct dp_hostname *host)
 	if (host->lookup == NULL) {
 		host->error = QR_TIMED_OUT;
 	} else { /* a process that may have no more threads must block */
-		(void)run(host->lookup);
+		look_up(&host->lookup->result, false);
+		atomic_store(&host->lookup->is_released, true);
 	}
 }
 

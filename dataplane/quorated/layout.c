@@ -17,11 +17,12 @@ static void set_layout(const struct dp_command_server *server, uint64_t version,
 	enum qr_error error = QR_OK;
 
 	if (layout == NULL) {
-		error = dp_refuse(&problem, QR_NO_MEMORY, "out of memory");
-	} else if (!dp_lines_read_layout(lines, layout) ||
-		   layout->log_count + layout->node_count != 0) {
-		error = QR_MALFORMED;
+		dp_say_outcome(answer, dp_refuse(&problem, QR_NO_MEMORY, "out of memory"),
+			       &problem);
+		return;
 	}
+	if (!dp_lines_read_layout(lines, layout) || layout->log_count + layout->node_count != 0)
+		error = QR_MALFORMED;
 	for (unsigned h = 0; h < server->host_count && error == QR_OK; h++) {
 		const struct store_roster_ranges deleted = {layout->deleted, layout->deleted_count};
 

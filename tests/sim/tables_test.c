@@ -73,7 +73,7 @@ static void groups_in_high_slots_can_be_read(void **state)
 	begin(9, ROWS);
 	for (uint32_t number = 0; number < 2 * QR_CURSORS_SMALL; number++) {
 		const struct wire_cursor request =
-			request_of(story_leader(story), WIRE_CURSOR_GET, number / 4 * 3);
+			request_of(story_leader(story), WIRE_CURSOR_GET, number - number / 4);
 
 		assert_true(create(number));
 		post(story_leader(story), &request);

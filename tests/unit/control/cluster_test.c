@@ -73,7 +73,7 @@ static void what_was_lost_is_asked_again(void **state)
 static void a_node_without_a_level_is_unhealthy(void **state)
 {
 	(void)state;
-	for (uint8_t form = 1; form <= WIRE_FORM_ROWS; form++) {
+	for (uint8_t form = 1; form <= (uint8_t)WIRE_FORM_ROWS; form++) {
 		struct ctl_cluster *cluster = ctl_cluster_create();
 		struct ctl_findings problems;
 		struct ctl_target target;
