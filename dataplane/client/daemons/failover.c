@@ -349,7 +349,7 @@ static void ask_daemon(struct dp_daemons *daemons, const struct dp_request *requ
 static const struct dp_daemons_result no_result = {
 	.verdict = DP_DAEMONS_ABSENT,
 	.error = QR_TIMED_OUT,
-	.reason = {"no control daemon answered in time"},
+	.reason = {.text = "no control daemon answered in time"},
 };
 
 struct dp_daemons_result dp_daemons_run_at(struct dp_daemons *daemons,

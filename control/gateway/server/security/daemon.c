@@ -105,8 +105,9 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 					     .credentials.ca = (char *)gateway->policy.ca};
 	struct dp_daemons_cli hooks = {.perform = perform, .wait_until = never_interrupt};
 	struct kafka_daemon_answer answer = {
-		.refusal = {"no control daemon answers: start quorate-controld beside the gateway, "
-			    "as the same user"}};
+		.refusal = {.text = "no control daemon answers: start quorate-controld beside the "
+				    "gateway, "
+				    "as the same user"}};
 	struct dp_daemons *daemons = NULL;
 	char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
 
