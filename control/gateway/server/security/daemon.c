@@ -106,8 +106,7 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 	struct dp_daemons_cli hooks = {.perform = perform, .wait_until = never_interrupt};
 	struct kafka_daemon_answer answer = {
 		.refusal = {.text = "no control daemon answers: start quorate-controld beside the "
-				    "gateway, "
-				    "as the same user"}};
+				    "gateway, as the same user"}};
 	struct dp_daemons *daemons = NULL;
 	char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : NULL;
 
