@@ -64,7 +64,7 @@ struct wire_members_reply {
 	bool committed; /* the configuration is */
 	qr_index index; /* of the entry that brought it; 0: the group's first */
 	struct qr_configuration configuration;
-	/* For the daemons of release 0.5.0. */
+	/* The members below are sent for the daemons of release 0.5.0. */
 	uint8_t format;	     /* the newest that the answering node supports */
 	qr_node obstacle;    /* UNSUPPORTED: the member that prevents the format */
 	bool is_unreachable; /* its release is not known; false: it runs an older one */

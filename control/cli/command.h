@@ -37,7 +37,7 @@ struct ctl_verb {
 	bool is_live;			   /* on a terminal it watches unasked, but for --once */
 	bool destroys; /* as in struct ctl_action, for a command that has no action */
 
-	/* Of a command that wraps an action of the HTTP API (request.h). Each may be NULL. */
+	/* The HTTP API action that the command wraps, and its hooks (request.h), or NULL. */
 	const struct ctl_action *action;
 	/** Add to the body what comes from a prompt or a file. */
 	enum ctl_exit (*prepare)(struct ctl_arguments *arguments);

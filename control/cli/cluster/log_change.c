@@ -24,9 +24,9 @@ static const char create_doc[] =
 	"  quorate log create orders --partitions 3 --nodes 1,2,3 --retention-age 7d\n"
 	"  quorate log create ledger --replicas 4 --engine paxos --commit-quorum 2";
 
-#define FIRST_WAIT_S 2		     /* then it is told what is waited for */
+#define FIRST_WAIT_S 2		     /* the wait before an obstacle is reported */
 #define LED_TIMEOUT (60 * QR_SECOND) /* until all partitions have a leader */
-#define OPENING_TIME (5 * QR_SECOND) /* for members that nobody needs for that */
+#define OPENING_TIME (5 * QR_SECOND) /* the wait for the other members, and for new rules */
 #define TELL_AGAIN (10 * QR_SECOND)
 #define LOOK_AGAIN (QR_SECOND / 2)
 

@@ -22,7 +22,7 @@
 #define INTERVAL (500 * QR_MS)
 #define PER_PARTITION (2 * QR_MS) /* more: the nodes have to tell of each of them */
 #define INTERVAL_MAX (3000 * QR_MS)
-#define ATTENTION (10000 * QR_MS) /* somebody has looked within it; else: */
+#define ATTENTION (10000 * QR_MS) /* how long the watch counts as attended after a request */
 #define UNATTENDED_PER_PARTITION (20 * QR_MS)
 #define UNATTENDED_MAX (25000 * QR_MS)
 #define PATIENCE (400 * QR_MS) /* for a node that neither answers nor refuses */

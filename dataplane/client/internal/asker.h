@@ -13,7 +13,7 @@ struct dp_identity;
 struct dp_ask {
 	struct qr_ip ip;
 	uint16_t port;
-	qr_node node;		     /* 0: whoever is there; not for STATUS */
+	qr_node node;		     /* the node to ask; 0: any (not for STATUS) */
 	enum wire_type type;	     /* DESCRIBE, STATUS, MEMBERS or PATH */
 	qr_group group;		     /* MEMBERS */
 	uint32_t first;		     /* the page */
