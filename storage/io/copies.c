@@ -97,8 +97,8 @@ static bool allocate(int folder, const char *name, size_t size_bytes)
 	return is_allocated;
 }
 
-static enum qr_error overwrite(int folder, const char *name, struct qr_span bytes,
-			       struct store_problem *problem)
+enum qr_error io_overwrite(int folder, const char *name, struct qr_span bytes,
+			   struct store_problem *problem)
 {
 	int fd = openat(folder, name, O_WRONLY | O_CLOEXEC);
 	bool is_written;
@@ -136,7 +136,7 @@ static enum qr_error overwrite_all(int folder, const struct io_copies *kind, str
 		error = choose(folder, kind, &present, &sound);
 	free(present.bytes);
 	for (unsigned c = 1; c <= IO_COPIES && error == QR_OK; c++)
-		error = overwrite(folder, kind->names[(sound + c) % IO_COPIES], bytes, problem);
+		error = io_overwrite(folder, kind->names[(sound + c) % IO_COPIES], bytes, problem);
 	return error;
 }
 

@@ -563,11 +563,10 @@ void store_directory_close(struct store_directory *directory)
 static bool parse_segment(const char *name, uint64_t *ret_segment)
 {
 	char expected[STORE_NAME_BYTES];
-	char *end;
 
 	if (!ends_with(name, SEGMENT_SUFFIX))
 		return false;
-	*ret_segment = strtoull(name, &end, 16);
+	*ret_segment = strtoull(name, NULL, 16);
 	store_segment_name(expected, *ret_segment);
 	return strcmp(name, expected) == 0;
 }

@@ -82,6 +82,9 @@ enum qr_error io_take_beside(int folder, const char *name, struct store_problem 
 enum qr_error io_write_file(int folder, const char *name, struct qr_span bytes,
 			    struct store_problem *problem);
 
+/** Replace the content of a file in place, durably. A crash may tear it. */
+enum qr_error io_overwrite(int folder, const char *name, struct qr_span bytes,
+			   struct store_problem *problem);
 /** The first call binds the ring to its thread. */
 void io_enable(struct store_io *io);
 

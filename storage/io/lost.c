@@ -26,36 +26,41 @@ void io_find_lost(struct store_directory *directory)
 	directory->unproven = faccessat(directory->fd, UNPROVEN_NAME, F_OK, 0) == 0;
 }
 
-/** An empty file. @return 0 or errno. */
-static int mark(int folder, const char *name)
+/** Create an empty file, with its name durable. */
+static enum qr_error mark(int folder, const char *name, struct store_problem *problem)
 {
 	int fd = openat(folder, name, O_WRONLY | O_CREAT | O_CLOEXEC, IO_FILE_MODE);
 
-	return fd < 0 || close(fd) != 0 || fsync(folder) != 0 ? errno : 0;
+	if (fd < 0 || close(fd) != 0 || fsync(folder) != 0)
+		return io_told(problem, name, errno);
+	return QR_OK;
+}
+
+/** Remove such a file durably, if `is_marked` says that it exists, and clear that flag. */
+static enum qr_error unmark(int folder, const char *name, bool *is_marked,
+			    struct store_problem *problem)
+{
+	if (*is_marked && (unlinkat(folder, name, 0) != 0 || fsync(folder) != 0))
+		return io_told(problem, name, errno);
+	*is_marked = false;
+	return QR_OK;
 }
 
 enum qr_error io_doubt(int folder, struct store_problem *problem)
 {
-	int failed = mark(folder, UNPROVEN_NAME);
-
-	return failed == 0 ? QR_OK : io_told(problem, UNPROVEN_NAME, failed);
+	return mark(folder, UNPROVEN_NAME, problem);
 }
 
 enum qr_error store_directory_prove(struct store_directory *directory,
 				    struct store_problem *ret_problem)
 {
-	if (!directory->unproven)
-		return QR_OK;
-	if (unlinkat(directory->fd, UNPROVEN_NAME, 0) != 0 || fsync(directory->fd) != 0)
-		return io_told(ret_problem, UNPROVEN_NAME, errno);
-	directory->unproven = false;
-	return QR_OK;
+	return unmark(directory->fd, UNPROVEN_NAME, &directory->unproven, ret_problem);
 }
 
 enum qr_error store_directory_lose(struct store_directory *directory, const char *path,
 				   struct store_problem *ret_problem)
 {
-	int failed;
+	enum qr_error error;
 
 	if (directory->lost_data)
 		return QR_OK;
@@ -67,9 +72,9 @@ enum qr_error store_directory_lose(struct store_directory *directory, const char
 			"directory first",
 			path);
 	}
-	failed = mark(directory->fd, LOST_NAME);
-	if (failed != 0)
-		return io_told(ret_problem, LOST_NAME, failed);
+	error = mark(directory->fd, LOST_NAME, ret_problem);
+	if (error != QR_OK)
+		return error;
 	directory->lost_data = true;
 	return store_directory_prove(directory, ret_problem); /* there is no doubt */
 }
@@ -77,12 +82,7 @@ enum qr_error store_directory_lose(struct store_directory *directory, const char
 enum qr_error store_directory_found(struct store_directory *directory,
 				    struct store_problem *ret_problem)
 {
-	if (!directory->lost_data)
-		return QR_OK;
-	if (unlinkat(directory->fd, LOST_NAME, 0) != 0 || fsync(directory->fd) != 0)
-		return io_told(ret_problem, LOST_NAME, errno);
-	directory->lost_data = false;
-	return QR_OK;
+	return unmark(directory->fd, LOST_NAME, &directory->lost_data, ret_problem);
 }
 
 /* In place, for a ring has the file open. A crash leaves a slot that is damaged, which says the
@@ -92,18 +92,9 @@ enum qr_error store_directory_lose_group(struct store_directory *directory, qr_g
 {
 	uint8_t bytes[STORE_SLOTS * STORE_SLOT_BYTES];
 	char name[IO_PATH_BYTES];
-	int failed;
-	int fd;
 
 	io_file_path(name, group, IO_STATE_SEGMENT);
-	fd = openat(directory->fd, name, O_WRONLY | O_CLOEXEC);
-	if (fd < 0)
-		return io_told(ret_problem, name, errno);
 	memset(bytes, 0xff, sizeof(bytes));
-	errno = EIO; /* for a short write */
-	failed = pwrite(fd, bytes, sizeof(bytes), 0) != (ssize_t)sizeof(bytes) || fsync(fd) != 0
-			 ? errno
-			 : 0;
-	(void)close(fd);
-	return failed == 0 ? QR_OK : io_told(ret_problem, name, failed);
+	return io_overwrite(directory->fd, name, (struct qr_span){bytes, sizeof(bytes)},
+			    ret_problem);
 }

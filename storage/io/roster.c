@@ -310,11 +310,10 @@ enum qr_error store_roster_save(struct store_directory *directory, struct store_
 static bool group_of(const char *name, qr_group *ret_group)
 {
 	char expected[STORE_NAME_BYTES];
-	char *end;
 
 	if (strncmp(name, "group-", 6) != 0)
 		return false;
-	*ret_group = (qr_group)strtoul(name + 6, &end, 16);
+	*ret_group = (qr_group)strtoul(name + 6, NULL, 16);
 	store_group_name(expected, *ret_group);
 	return strcmp(name, expected) == 0;
 }
