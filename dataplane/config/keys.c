@@ -57,19 +57,16 @@ static const struct dp_config_key keys[] = {
 	{PROCESS("cluster", "profile", WORD, profile), .words = profile_words, .fallback = "dev",
 	 .help = "dev: no privileges, processes of one machine; lab: a kernel interface; "
 		 "bare-metal: a NIC of its own"},
-	{PROCESS("cluster", "removed", NODES, removed), .computed = "none",
+	{PROCESS("cluster", "removed", NODES, removed),
 	 .help = "nodes that 'quorate node remove' has removed: the file may name them without a "
 		 "section"},
 
 	{PROCESS("dataplane", "idle", WORD, idle), .second = FIELD(dp_config, idle_is_set),
-	 .words = idle_words, .computed = "adaptive in dev and lab, poll in bare-metal",
+	 .words = idle_words,
 	 .help = "what an idle core does: poll briefly and then sleep, keep polling, or sleep at "
 		 "once"},
 	{PROCESS("dataplane", "link", WORD, link), .second = FIELD(dp_config, link_is_set),
-	 .words = link_words,
-	 .computed = "dev: ring when one process hosts all nodes, else memif; lab: af_packet; "
-		     "bare-metal: pci",
-	 .help = "what carries datagrams between nodes"},
+	 .words = link_words, .help = "what carries datagrams between nodes"},
 	{PROCESS("dataplane", "cores", NUMBER, cores), .min = 1, .max = 16, .fallback = "1",
 	 .help = "replication cores of a node; a group runs on core (group modulo cores)"},
 	{PROCESS("dataplane", "lcores", NUMBER, lcores), .max = 64, .fallback = "0",
@@ -79,17 +76,13 @@ static const struct dp_config_key keys[] = {
 	{PROCESS("dataplane", "peer_port", NUMBER, peer_port), .min = 1024, .max = 65000,
 	 .fallback = "7000", .help = "UDP port of core 0 between nodes; core c is at this + c"},
 	{PROCESS("dataplane", "run_dir", PATH, run_dir),
-	 .computed = "dev: /tmp/quorate-UID/CLUSTER; else /run/quorate/CLUSTER",
 	 .help = "directory of the sockets: memif, telemetry, administration"},
 	{PROCESS("dataplane", "datagram_max", SIZE, datagram_max_bytes), .min = 0, .max = 16384,
 	 .multiple = 1,
-	 .computed = "16384 on rings, 8192 on memif, what the MTU allows on a device",
 	 .help = "bytes of the largest datagram between nodes, UDP payload; from 1280"},
 	{PROCESS("dataplane", "election_timeout_ms", NUMBER, election_timeout_ms), .min = 0,
-	 .max = 60000, .computed = "150 in dev, 50 in lab, 10 in bare-metal",
-	 .help = "the least milliseconds without a leader before an election"},
+	 .max = 60000, .help = "the least milliseconds without a leader before an election"},
 	{PROCESS("dataplane", "heartbeat_ms", NUMBER, heartbeat_ms), .min = 0, .max = 20000,
-	 .computed = "a fifth of election_timeout_ms",
 	 .help = "milliseconds between heartbeats; at most a third of election_timeout_ms"},
 
 	{PROCESS("storage", "direct_io", SWITCH, direct_io), .fallback = "on",
@@ -149,10 +142,10 @@ static const struct dp_config_key keys[] = {
 	 .fallback = "8M",
 	 .help = "bytes a second of each core's logs that are read to find damage; 0: none"},
 
-	{PROCESS("control", "nodes", NODES, control_nodes), .computed = "none: no control plane",
+	{PROCESS("control", "nodes", NODES, control_nodes),
 	 .help = "nodes that hold the control log, seven at most; the others host it on standby"},
 	{PROCESS("control", "spare", NUMBER, spare), .second = FIELD(dp_config, spare_is_set),
-	 .max = 1024, .computed = "8 when there is a control log, else 0",
+	 .max = 1024,
 	 .help = "partitions per core that you expect to create while the nodes run: a hint, and "
 		 "no "
 		 "limit"},
@@ -173,7 +166,6 @@ static const struct dp_config_key keys[] = {
 	 .help = "the file of the cluster's keys; a relative path begins at the configuration "
 		 "file"},
 	{PROCESS("security", "mode", WORD, security_mode), .words = mode_words,
-	 .computed = "required with a [security] section, off without one",
 	 .help = "off: nodes serve any client; both: nodes encrypt, and still serve any client; "
 		 "required: nodes serve only holders of the key or of a ticket"},
 	{PROCESS("security", "ticket_life", DURATION, ticket_life_ms), .min = 1000 * QR_MS,
@@ -183,7 +175,6 @@ static const struct dp_config_key keys[] = {
 	 .help = "the public address of the control daemons, which their tokens name as issuer"},
 
 	{PROCESS("services", "allow", NETWORKS, services_allow),
-	 .computed = "private networks; also loopback if the node's host address is there",
 	 .help = "networks that the control daemons may connect to, to check and call services"},
 	{PROCESS("services", "ca", PATH, services_ca), .fallback = "",
 	 .help = "PEM file of authorities that sign the certificates of https instances"},
@@ -192,7 +183,6 @@ static const struct dp_config_key keys[] = {
 
 	{NODE("data", PATH, data), .fallback = NULL, .help = "the node's data directory"},
 	{NODE("host", ENDPOINT, host_ip), .second = FIELD(dp_node_config, host_port),
-	 .computed = "127.0.0.1, port 7000 + 100 * N",
 	 .help = "address and port for clients (kernel UDP); core c is at the port + c"},
 	{NODE("device", DEVICES, device), .fallback = "",
 	 .help = "lab: the interface's name; bare-metal: the PCI address, as 0000:3b:00.0, and two "
@@ -209,7 +199,6 @@ static const struct dp_config_key keys[] = {
 	{NODE("priority", NUMBER, priority), .max = 100, .fallback = "50",
 	 .help = "how readily this node leads, 0..100; a higher one stands for election earlier"},
 	{NODE("control", ENDPOINT, control_ip), .second = FIELD(dp_node_config, control_port),
-	 .computed = "the address of host, its port + 80",
 	 .help = "HTTP address of the node's control daemon"},
 	{NODE("advertise", ENDPOINT, advertise.ip), .second = FIELD(dp_node_config, advertise.port),
 	 .fallback = "",
@@ -227,22 +216,21 @@ static const struct dp_config_key keys[] = {
 		 "gateway; empty: kafka"},
 	{NODE("zone", TEXT, zone), .fallback = "",
 	 .help = "calls through that daemon prefer instances of this zone"},
-	{NODE("rack", NAME, rack), .computed = "none",
+	{NODE("rack", NAME, rack),
 	 .help = "the rack or availability zone; a partition's replicas go to different ones"},
 	{NODE("loopback", IP, loopback), .fallback = "",
 	 .help = "a loopback address at which the node and its daemon listen too, on the ports of "
 		 "host and control"},
-	{NODE("generation", NUMBER, generation), .min = 1, .max = UINT32_MAX, .computed = "none",
+	{NODE("generation", NUMBER, generation), .min = 1, .max = UINT32_MAX,
 	 .help = "written by 'quorate node join' if the node's number had an earlier holder; never "
 		 "change it"},
 
 	{LOG("partitions", NUMBER, partitions), .min = 1, .max = 1024, .fallback = "1",
 	 .help = "partitions; each is one consensus group with its own order"},
 	{LOG("replicas", NODES, replicas),
-	 .computed = "all nodes but those on standby, seven at most",
 	 .help = "nodes that hold the log when it is created; later, 'quorate member' changes "
 		 "them"},
-	{LOG("standby", NODES, standby), .computed = "none",
+	{LOG("standby", NODES, standby),
 	 .help = "nodes that can join the log later, with 'quorate member add'; until then they "
 		 "hold none of it"},
 	QR_LOG_SETTINGS(SETTING, SETTING, SETTING)};

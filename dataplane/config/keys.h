@@ -45,8 +45,7 @@ struct dp_config_key {
 	uint64_t max;
 	uint64_t multiple;
 	const char *const *words; /* ends with NULL; the value is the position */
-	const char *fallback; /* as it would stand in the file; NULL: required, 0 or `computed` */
-	const char *computed; /* how the value comes about when none is given */
+	const char *fallback; /* as it would stand in the file; NULL: required, 0, or computed */
 	const char *help;
 };
 
