@@ -20,7 +20,6 @@ static void note_partition(struct dp_bench_load *load, const struct wire_partiti
 	    partition->partition % config->load_count != config->number)
 		return;
 	group = &load->groups[partition->partition / config->load_count];
-	group->found = true;
 	group->group = partition->group;
 	group->replicas = partition->replicas;
 	group->leader = partition->leader;

@@ -16,7 +16,6 @@
 /** One partition: who appends to it, and what must be in it. */
 struct dp_bench_group {
 	struct dp_bench_load *load;
-	bool found;
 	qr_group group;
 	qr_nodes replicas;
 	qr_node leader;
