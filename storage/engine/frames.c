@@ -35,7 +35,6 @@ struct store_op store_unpack_op(const struct store_log *log, const struct store_
 	struct store_op op = {.kind = STORE_OP_READ,
 			      .is_frame = true,
 			      .data = unpack->scratch,
-			      .size_bytes = unpack->wanted_blocks * QR_BLOCK_BYTES,
 			      .blocks = unpack->wanted_blocks,
 			      .tag = tag};
 

@@ -149,7 +149,7 @@ void store_index_append(struct store_log *log, const struct store_entry *entry, 
 	/* After a cut deep below: this entry is there, and everything that follows it will be. */
 	if (log->intact > entry->block)
 		log->intact = entry->block;
-	log->last = store_index_prefix_after(entry, digest);
+	log->last = store_prefix_with(entry, digest);
 	store_slots_raise_format(log, entry->format);
 }
 
@@ -248,17 +248,6 @@ struct store_prefix store_index_prefix(const struct store_log *log, qr_index to)
 		.block = entry->block + entry->blocks,
 		.offset = entry->first_offset + entry->record_count,
 		.chain = entry->digest,
-	};
-}
-
-struct store_prefix store_index_prefix_after(const struct store_entry *entry, uint64_t digest)
-{
-	return (struct store_prefix){
-		.index = entry->index,
-		.term = entry->term,
-		.block = entry->block + entry->blocks,
-		.offset = entry->first_offset + entry->record_count,
-		.chain = digest,
 	};
 }
 

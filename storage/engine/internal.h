@@ -33,6 +33,7 @@
 #include "storage/engine/internal_start.h"
 #include "storage/engine/pack.h"
 #include "storage/engine/reader.h"
+#include "storage/format/chain.h"
 
 #define STORE_WIPE_BLOCKS 64
 #define STORE_NOT_STALE UINT64_MAX
@@ -104,7 +105,6 @@ const struct store_index_entry *store_index_at(const struct store_log *log, qr_i
 bool store_index_knows(const struct store_log *log, qr_index to);
 /** The prefix that ends with entry `to`: none, the base, the last, or one in the dense part. */
 struct store_prefix store_index_prefix(const struct store_log *log, qr_index to);
-struct store_prefix store_index_prefix_after(const struct store_entry *entry, uint64_t digest);
 /** The newest checkpoint at or before an entry, or a record; else where the log begins. */
 struct store_checkpoint store_index_before(const struct store_log *log, qr_index at);
 /** The entry that has the record `offset`. 0: it is not among the newest entries. */
@@ -435,7 +435,7 @@ static inline qr_block store_origin_block(const struct store_log *log)
 	return qr_later(log->origin.base.block, store_segment_block(log, log->origin.segment));
 }
 
-/** Fill in where in which file `block` is. */
+/** Fill in the file, the offset and the size of an op on `op->blocks` blocks from `block` on. */
 static inline void store_op_locate(const struct store_log *log, struct store_op *op, qr_block block)
 {
 	uint32_t segment_blocks = log->parameters.geometry.segment_blocks;
@@ -443,6 +443,7 @@ static inline void store_op_locate(const struct store_log *log, struct store_op 
 	op->group = log->parameters.group;
 	op->segment = block / segment_blocks;
 	op->offset_bytes = block % segment_blocks * QR_BLOCK_BYTES;
+	op->size_bytes = op->blocks * QR_BLOCK_BYTES;
 }
 
 static inline enum store_op_kind store_write_kind(const struct store_log *log)

@@ -163,18 +163,12 @@ qr_index store_entry_index(const struct store_log *log)
 
 struct store_expected store_expect_next(const struct store_log *log, qr_block block)
 {
-	return (struct store_expected){
-		.cluster = log->parameters.cluster,
-		.group = log->parameters.group,
-		.index = log->last.index + 1,
-		.term_min = log->last.term,
-		.block = block,
-		.blocks_max = store_stride_rest(log, block),
-		.linked = true,
-		.hashed = log->hashed_from != 0,
-		.chain = log->last.chain,
-		.first_offset = log->last.offset,
-	};
+	struct store_expected expected =
+		store_successor(log->parameters.cluster, log->parameters.group,
+				store_stride_rest(log, block), &log->last, block);
+
+	expected.hashed = log->hashed_from != 0;
+	return expected;
 }
 
 struct store_entry store_entry_close(struct store_log *log, uint32_t record_count, qr_index commit,

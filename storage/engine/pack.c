@@ -273,7 +273,7 @@ void store_pack_add(struct store_log *log, const struct store_reader *reader, co
 	QR_ASSERT(packer->phase == STORE_PACK_GATHER && error == QR_OK);
 	QR_ASSERT(entry.index == packer->next.before.index + 1);
 	if (entry.block < packer->span.end) {
-		log->packing.gathered = store_index_prefix_after(&entry, store_entry_digest(bytes));
+		log->packing.gathered = store_prefix_with(&entry, store_entry_digest(bytes));
 		log->packing.gathered_end = packer->span.end;
 		packer->next =
 			(struct store_missing){.before = log->packing.gathered, .linked = true};
@@ -352,7 +352,6 @@ unsigned store_pack_poll(struct store_log *log, struct store_op *ret_op)
 			.kind = STORE_OP_FREE, .is_packed = true, .blocks = frame->blocks};
 		store_op_locate(log, ret_op, frame->block);
 	}
-	ret_op->size_bytes = ret_op->blocks * QR_BLOCK_BYTES;
 	ret_op->tag = store_tag(STORE_PART_PACK, 0);
 	packer->inflight = true;
 	return 1;

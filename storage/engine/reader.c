@@ -351,7 +351,6 @@ unsigned store_reader_poll(struct store_reader *reader, struct store_op *ret_op)
 	*ret_op = (struct store_op){
 		.kind = STORE_OP_READ,
 		.data = memory_of(reader, at),
-		.size_bytes = reader->read_blocks * QR_BLOCK_BYTES,
 		.blocks = reader->read_blocks,
 		.tag = reader->tag,
 	};
@@ -419,16 +418,9 @@ static enum qr_error probe(struct store_reader *reader, qr_block block, uint32_t
 {
 	const struct store_log *log = reader->log;
 	const uint8_t *bytes;
-	struct store_expected expected = {
-		.cluster = log->parameters.cluster,
-		.group = log->parameters.group,
-		.index = reader->before.index + 1,
-		.term_min = reader->before.term,
-		.block = block,
-		.linked = reader->linked,
-		.chain = reader->before.chain,
-		.first_offset = reader->before.offset,
-	};
+	struct store_expected expected =
+		store_successor(log->parameters.cluster, log->parameters.group,
+				store_stride_rest(log, block), &reader->before, block);
 	struct store_entry header;
 	enum qr_error error;
 
@@ -437,7 +429,7 @@ static enum qr_error probe(struct store_reader *reader, qr_block block, uint32_t
 	bytes = bytes_at(reader, block, blocks);
 	if (bytes == NULL)
 		return QR_AGAIN;
-	expected.blocks_max = store_stride_rest(log, block);
+	expected.linked = reader->linked;
 	if (log->writes.flushed.block - block < expected.blocks_max)
 		expected.blocks_max = (uint32_t)(log->writes.flushed.block - block);
 	/* How long it is, its header says. */
@@ -553,7 +545,7 @@ enum qr_error store_reader_next(struct store_reader *reader, struct store_locati
 			reader->error = QR_CORRUPT;
 			return QR_CORRUPT;
 		}
-		reader->before = store_index_prefix_after(&entry, store_entry_digest(bytes));
+		reader->before = store_prefix_with(&entry, store_entry_digest(bytes));
 		reader->behind = reader->before.block;
 		reader->linked = true;
 		reader->placed = false;

@@ -126,7 +126,6 @@ static void ask_stride(struct store_log *log, struct store_op *ret_op)
 	*ret_op = (struct store_op){
 		.kind = STORE_OP_READ,
 		.data = memory_of(log, first),
-		.size_bytes = (uint32_t)(end - first) * QR_BLOCK_BYTES,
 		.blocks = (uint32_t)(end - first),
 		.tag = store_tag(STORE_PART_RECOVERY, (uint32_t)(stride % (recovery->ahead + 1))),
 	};

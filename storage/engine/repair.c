@@ -36,21 +36,13 @@ enum qr_error store_repair_write(struct store_log *log, const struct store_missi
 {
 	struct store_repair *repair = &log->repair;
 	uint32_t blocks = qr_blocks_for(entry_bytes);
-	struct store_expected expected = {
-		.cluster = log->parameters.cluster,
-		.group = log->parameters.group,
-		.index = missing->before.index + 1,
-		.term_min = missing->before.term,
-		.block = block,
-		.blocks_max = blocks,
-		.linked = missing->linked,
-		.chain = missing->before.chain,
-		.first_offset = missing->before.offset,
-	};
+	struct store_expected expected = store_successor(
+		log->parameters.cluster, log->parameters.group, blocks, &missing->before, block);
 	struct store_entry entry;
 	enum qr_error error;
 
 	QR_ASSERT(!store_repair_is_busy(log));
+	expected.linked = missing->linked;
 	error = check_range(log, expected.index, block + blocks);
 	if (error != QR_OK)
 		return error;
@@ -100,7 +92,6 @@ unsigned store_repair_poll(struct store_log *log, struct store_op *ret_op)
 	*ret_op = (struct store_op){.kind = store_write_kind(log),
 				    .is_packed = store_frames_may_cover(log, repair->block),
 				    .data = repair->data,
-				    .size_bytes = repair->blocks * QR_BLOCK_BYTES,
 				    .blocks = repair->blocks,
 				    .tag = store_tag(STORE_PART_REPAIR, 0)};
 	store_op_locate(log, ret_op, repair->block);

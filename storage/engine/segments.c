@@ -300,7 +300,6 @@ static unsigned free_blocks(struct store_log *log, qr_block from, qr_block end, 
 			    struct store_op *ret_op)
 {
 	*ret_op = (struct store_op){.kind = STORE_OP_FREE,
-				    .size_bytes = (uint32_t)(end - from) * QR_BLOCK_BYTES,
 				    .blocks = (uint32_t)(end - from),
 				    .tag = store_tag(STORE_PART_DROP, which)};
 	store_op_locate(log, ret_op, from);
@@ -451,7 +450,6 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 	*ret_op = (struct store_op){
 		.kind = is_new ? STORE_OP_PREPARE : STORE_OP_FILL,
 		.recycled = segments->recycling ? segments->first : STORE_NONE_RECYCLED,
-		.size_bytes = segments->step * QR_BLOCK_BYTES,
 		.blocks = segments->step,
 		.file_bytes = segment_blocks * QR_BLOCK_BYTES,
 		.whole = is_large(log) && !(segments->full && log->parameters.shrinks),

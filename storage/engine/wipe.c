@@ -76,7 +76,6 @@ unsigned store_wipe_poll(struct store_log *log, struct store_op *ret_op)
 	QR_ASSERT(blocks > 0 && blocks <= piece);
 	*ret_op = (struct store_op){.kind = STORE_OP_WRITE,
 				    .data = wipe->zeros,
-				    .size_bytes = blocks * QR_BLOCK_BYTES,
 				    .blocks = blocks,
 				    .tag = store_tag(STORE_PART_WIPE, 0)};
 	store_op_locate(log, ret_op, low);

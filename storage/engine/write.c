@@ -101,7 +101,6 @@ unsigned store_writes_poll(struct store_log *log, struct store_op *ops, unsigned
 		QR_ASSERT(block + blocks <= log->segments.ready);
 		*op = (struct store_op){.kind = store_write_kind(log),
 					.data = store_window_at(log, block),
-					.size_bytes = blocks * QR_BLOCK_BYTES,
 					.blocks = blocks,
 					.tag = store_tag(STORE_PART_WRITE, number)};
 		store_op_locate(log, op, block);

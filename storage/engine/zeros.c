@@ -205,7 +205,6 @@ unsigned store_zeros_poll(struct store_log *log, struct store_op *ret_op)
 	QR_ASSERT(next >= log->writes.end);
 	*ret_op = (struct store_op){.kind = STORE_OP_WRITE_LAZY,
 				    .data = log->wipe.zeros,
-				    .size_bytes = (uint32_t)(end - next) * QR_BLOCK_BYTES,
 				    .blocks = (uint32_t)(end - next),
 				    .tag = store_tag(STORE_PART_ZEROS, 0)};
 	store_op_locate(log, ret_op, next);

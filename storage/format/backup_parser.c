@@ -10,6 +10,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"
+#include "storage/format/chain.h"
 #include "storage/format/zero.h"
 
 #include <string.h>
@@ -167,17 +168,10 @@ static enum qr_error verify_entry(const struct store_backup_parser *parser, cons
 				  struct store_entry *entry)
 {
 	uint32_t stride_blocks = parser->group.geometry.stride_blocks;
-	const struct store_expected expected = {
-		.cluster = parser->cluster,
-		.group = parser->group.group,
-		.index = parser->last.index + 1,
-		.term_min = parser->last.term,
-		.block = entry->block,
-		.blocks_max = stride_blocks - (uint32_t)(entry->block % stride_blocks),
-		.linked = true,
-		.chain = parser->last.chain,
-		.first_offset = parser->last.offset,
-	};
+	const struct store_expected expected =
+		store_successor(parser->cluster, parser->group.group,
+				stride_blocks - (uint32_t)(entry->block % stride_blocks),
+				&parser->last, entry->block);
 
 	if (!is_place(parser, entry->block) || entry->term > parser->group.term)
 		return QR_STALE;
@@ -192,13 +186,7 @@ static enum qr_error take_entry(struct store_backup_parser *parser, const uint8_
 
 	if (error != QR_OK)
 		return error;
-	*last = (struct store_prefix){
-		.index = entry.index,
-		.term = entry.term,
-		.block = entry.block + entry.blocks,
-		.offset = entry.first_offset + entry.record_count,
-		.chain = store_entry_digest(bytes),
-	};
+	*last = store_prefix_with(&entry, store_entry_digest(bytes));
 	if (parser->bases_met < parser->snapshots &&
 	    parser->bases[parser->bases_met].index == entry.index) {
 		if (!is_same(&parser->bases[parser->bases_met], last))

@@ -330,7 +330,7 @@ static void write_entry(struct tool_backup *backup, const struct store_entry *en
 	if (!backup->begin.is_packed || !tool_run_add(&run, stride_blocks, entry, bytes))
 		tool_output_write(backup->output, (struct qr_span){bytes, size_bytes});
 	backup->has_close |= entry->kind == QR_ENTRY_CLOSE;
-	end->last = tool_prefix_with(entry, bytes);
+	end->last = store_prefix_with(entry, store_entry_digest(bytes));
 	end->entries++;
 	end->records += entry->record_count;
 	end->blocks += entry->blocks;

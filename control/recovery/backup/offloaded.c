@@ -38,8 +38,8 @@ static void take_volume(struct tool_stretch *stretch, const struct archive_objec
 		size_t size_bytes = (size_t)entry.blocks * QR_BLOCK_BYTES;
 		uint8_t *room = archive_buffer_reserve(&padded, size_bytes);
 		const struct store_expected expected =
-			tool_successor(stretch->group->cluster, stretch->group->group,
-				       stretch->group->geometry.stride_blocks, last, entry.block);
+			store_successor(stretch->group->cluster, stretch->group->group,
+					stretch->group->geometry.stride_blocks, last, entry.block);
 
 		if (entry.index <= last->index)
 			continue;
@@ -51,7 +51,7 @@ static void take_volume(struct tool_stretch *stretch, const struct archive_objec
 			stretch->to = *last;
 			return;
 		}
-		*last = tool_prefix_with(&entry, room);
+		*last = store_prefix_with(&entry, store_entry_digest(room));
 	}
 }
 

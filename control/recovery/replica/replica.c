@@ -365,7 +365,7 @@ enum qr_error tool_replica_next(struct tool_replica *replica, struct store_entry
 			.offset = recovered.entry.first_offset,
 		};
 	}
-	replica->last = tool_prefix_with(&recovered.entry, ret_bytes->data);
+	replica->last = store_prefix_with(&recovered.entry, store_entry_digest(ret_bytes->data));
 	if (replica->commit < recovered.entry.commit)
 		replica->commit = recovered.entry.commit;
 	return QR_OK;

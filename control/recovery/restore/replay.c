@@ -171,13 +171,13 @@ static enum qr_error take_entry(struct replay *replay, struct store_entry entry,
 	struct store_prefix *last = &replay->end.last;
 	struct store_backup_item item = {.kind = STORE_BACKUP_ENTRY};
 	const struct store_expected expected =
-		tool_successor(replay->plan->point.cluster, log->row.group,
-			       log->row.geometry.stride_blocks, last, entry.block);
+		store_successor(replay->plan->point.cluster, log->row.group,
+				log->row.geometry.stride_blocks, last, entry.block);
 
 	if (store_entry_verify(bytes, &expected, &item.entry) != QR_OK ||
 	    (entry.index == log->row.end.index && store_entry_digest(bytes) != log->row.end.chain))
 		return QR_OK; /* as if it were missing */
-	*last = tool_prefix_with(&entry, bytes);
+	*last = store_prefix_with(&entry, store_entry_digest(bytes));
 	replay->end.blocks += entry.blocks;
 	replay->end.time_ns = entry.time_ns;
 	note_entry(replay, &entry, bytes);

@@ -407,7 +407,7 @@ static int seek(struct tool_restored *restored, qr_index last, struct store_back
 		}
 		if (entry.index > last)
 			break;
-		end->last = tool_prefix_with(&entry, header);
+		end->last = store_prefix_with(&entry, store_entry_digest(header));
 		end->time_ns = entry.time_ns;
 	}
 	return 0;

@@ -94,7 +94,7 @@ static bool load_frame(struct tool_scan *scan, qr_block block)
 static bool take_at(struct tool_scan *scan, qr_block block, struct qr_span *ret_bytes)
 {
 	const struct store_slot *slot = &scan->replica->slot;
-	const struct store_expected expected = tool_successor(
+	const struct store_expected expected = store_successor(
 		slot->cluster, slot->group, slot->geometry.stride_blocks, &scan->last, block);
 	struct store_entry entry;
 	const uint8_t *bytes;
@@ -111,7 +111,7 @@ static bool take_at(struct tool_scan *scan, qr_block block, struct qr_span *ret_
 	bytes = scan->memory + (block - scan->first) * QR_BLOCK_BYTES;
 	if (store_entry_check_payload(bytes, &entry) != QR_OK)
 		return false;
-	scan->last = tool_prefix_with(&entry, bytes);
+	scan->last = store_prefix_with(&entry, store_entry_digest(bytes));
 	*ret_bytes = (struct qr_span){bytes, store_entry_bytes(&entry)};
 	return true;
 }
