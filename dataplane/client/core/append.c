@@ -137,8 +137,7 @@ int quorate_producer_open_async(struct quorate_client *client, const char *log, 
 	(void)snprintf(producer->log, sizeof(producer->log), "%s", log);
 	producer->partition = partition;
 	producer->awaited_done = true;
-	producer->next = client->producers;
-	client->producers = producer;
+	LIST_INSERT_HEAD(&client->producers, producer, link);
 	producer->task = (struct dp_task){
 		.serve = find_partition, .close = close_producer, .context = producer};
 	dp_task_attach(client, &producer->task);
@@ -213,14 +212,9 @@ int quorate_producer_open(struct quorate_client *client, const char *log, uint32
 
 void quorate_producer_close(struct quorate_producer *producer)
 {
-	struct quorate_producer **at;
-
 	if (producer == NULL)
 		return;
-	at = &producer->client->producers;
-	while (*at != producer)
-		at = &(*at)->next;
-	*at = producer->next;
+	LIST_REMOVE(producer, link);
 	dp_task_detach(producer->client, &producer->task);
 	dp_producer_close(producer->client, producer->machine, true);
 	free(producer->interrupted);

@@ -232,21 +232,14 @@ int dp_connect_start(const struct quorate_options *options, const struct dp_iden
 	return dp_connect_through(options, identity, NULL, ret_client);
 }
 
-static int check_connected(void *context)
-{
-	const struct quorate_client *client = context;
-
-	return dp_outcome_report(&client->connected);
-}
-
 int quorate_connect_wait(struct quorate_client *client, int timeout_ms)
 {
-	return dp_wait(client, timeout_ms, check_connected, client);
+	return dp_wait(client, timeout_ms, dp_outcome_check, &client->connected);
 }
 
 int dp_connect_finish(struct quorate_client *client, struct quorate_client **ret_client)
 {
-	int error = dp_block(client, check_connected, client);
+	int error = dp_block(client, dp_outcome_check, &client->connected);
 
 	if (error != QUORATE_OK) {
 		quorate_close(client);
@@ -287,10 +280,10 @@ void quorate_close(struct quorate_client *client)
 		return;
 	while (client->first_task != NULL)
 		client->first_task->close(client->first_task->context);
-	while (client->producers != NULL)
-		quorate_producer_close(client->producers);
-	while (client->readers != NULL)
-		quorate_reader_close(client->readers);
+	while (!LIST_EMPTY(&client->producers))
+		quorate_producer_close(LIST_FIRST(&client->producers));
+	while (!LIST_EMPTY(&client->readers))
+		quorate_reader_close(LIST_FIRST(&client->readers));
 	if (client->event_fd >= 0)
 		(void)close(client->event_fd);
 	dp_udp_close(&client->udp);

@@ -109,9 +109,9 @@ struct quorate_client {
 	void *trouble_context;
 
 	/* what is open */
-	struct quorate_producer *producers;
+	LIST_HEAD(, quorate_producer) producers;
 	struct quorate_producer *interrupted_open; /* one of them, which the program never saw */
-	struct quorate_reader *readers;
+	LIST_HEAD(, quorate_reader) readers;
 	uint32_t query_count;
 	struct dp_task *first_task, *last_task;
 	struct dp_task *next_task; /* while the tasks are served */
@@ -131,7 +131,7 @@ struct quorate_client {
 
 struct quorate_producer {
 	struct quorate_client *client;
-	struct quorate_producer *next;
+	LIST_ENTRY(quorate_producer) link;
 	struct dp_producer *machine; /* NULL until `found` is QUORATE_OK */
 	struct quorate_producer_options options;
 	char log[DP_LOG_BYTES];
@@ -156,7 +156,7 @@ struct quorate_producer {
 
 struct quorate_reader {
 	struct quorate_client *client;
-	struct quorate_reader *next;
+	LIST_ENTRY(quorate_reader) link;
 	struct dp_fetcher *machine; /* NULL until `found` is QUORATE_OK */
 	quorate_batch_fn on_batch;
 	void *user;
@@ -279,5 +279,7 @@ int dp_check_members(const void *given, size_t size, size_t own_bytes);
 void dp_outcome_set(struct dp_outcome *outcome, int error);
 /** Restore quorate_reason. @return the error. */
 int dp_outcome_report(const struct dp_outcome *outcome);
+/** The same as a dp_check_fn, to wait for an outcome. */
+int dp_outcome_check(void *outcome);
 
 #endif

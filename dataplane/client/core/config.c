@@ -93,8 +93,6 @@ static enum qr_error set_credential(struct quorate_config *config, const char *n
 
 int quorate_config_set(struct quorate_config *config, const char *name, const char *value)
 {
-	struct dp_reason *reason = quorate_own_reason();
-
 	if (value == NULL)
 		value = "";
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
@@ -103,7 +101,7 @@ int quorate_config_set(struct quorate_config *config, const char *name, const ch
 	}
 	if ((strcmp(name, "insecure") == 0 || strcmp(name, "interruptible") == 0) &&
 	    value[0] != '\0' && strcmp(value, "yes") != 0 && strcmp(value, "no") != 0)
-		return (int)dp_reason_give(reason, QR_CONFIG, "%s: expected yes or no", name);
+		return DP_REFUSE(QR_CONFIG, "%s: expected yes or no", name);
 	if (strcmp(name, "interruptible") == 0) {
 		config->ignores_signals = strcmp(value, "no") == 0;
 		return QUORATE_OK;

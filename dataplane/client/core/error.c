@@ -203,3 +203,8 @@ int dp_outcome_report(const struct dp_outcome *outcome)
 		reason = outcome->reason;
 	return outcome->error;
 }
+
+int dp_outcome_check(void *outcome)
+{
+	return dp_outcome_report(outcome);
+}

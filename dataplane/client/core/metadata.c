@@ -134,7 +134,7 @@ static void reset_round(struct quorate_client *client)
 {
 	struct dp_metadata *metadata = &client->metadata;
 
-	dp_client_cancel(client->machine, metadata);
+	dp_client_cancel(client->machine, client);
 	free(metadata->partitions);
 	metadata->partitions = NULL;
 	free(metadata->next_policies);
@@ -158,12 +158,6 @@ static void end_round(struct quorate_client *client, enum qr_error error)
 	dp_outcome_set(&metadata->outcome, quorate_explain(client, (int)error, "list", NULL));
 }
 
-static struct quorate_client *client_of(struct dp_metadata *metadata)
-{
-	return (struct quorate_client *)((char *)metadata -
-					 offsetof(struct quorate_client, metadata));
-}
-
 /** @param node  0: the endpoints and the known nodes in turn. */
 static bool ask(struct quorate_client *client, qr_node node, qr_ns timeout_ns,
 		dp_answer_fn on_answer)
@@ -173,7 +167,7 @@ static bool ask(struct quorate_client *client, qr_node node, qr_ns timeout_ns,
 					     .first = client->metadata.count + flags,
 					     .timeout_ns = timeout_ns,
 					     .on_answer = on_answer,
-					     .context = &client->metadata};
+					     .context = client};
 
 	if (dp_client_ask_describe(client->machine, &question) == QR_OK)
 		return true;
@@ -231,16 +225,16 @@ static void take_page(struct quorate_client *client, const struct wire_descripti
 static void on_page(void *context, const struct dp_answer *answer)
 {
 	const struct wire_description *page = &answer->description;
-	struct dp_metadata *metadata = context;
+	struct quorate_client *client = context;
+	const struct dp_metadata *metadata = &client->metadata;
 
 	if (answer->error == QR_OK && page->digest == metadata->newest.digest &&
 	    page->total == metadata->newest.total) {
-		take_page(client_of(metadata), page);
+		take_page(client, page);
 	} else if (dp_time_now() < metadata->until_ns) {
-		reset_round(
-			client_of(metadata)); /* the node has failed, or its logs have changed */
+		reset_round(client); /* the node has failed, or its logs have changed */
 	} else {
-		end_round(client_of(metadata), answer->error != QR_OK ? answer->error : QR_BUSY);
+		end_round(client, answer->error != QR_OK ? answer->error : QR_BUSY);
 	}
 }
 
@@ -251,7 +245,7 @@ static void fetch_newest(struct quorate_client *client)
 
 	QR_ASSERT(metadata->answered != 0);
 	QR_ASSERT(metadata->count == 0);
-	dp_client_cancel(client->machine, metadata);
+	dp_client_cancel(client->machine, client);
 	if (has_only_older(metadata)) {
 		end_round(client, QR_OK);
 	} else if (newest->digest == 0) {
@@ -285,9 +279,10 @@ static bool is_ahead(const struct wire_description *page, const struct wire_desc
 					       : page->version > other->version;
 }
 
-static void note_answer(struct dp_metadata *metadata, const struct dp_answer *answer,
+static void note_answer(struct quorate_client *client, const struct dp_answer *answer,
 			bool is_direct)
 {
+	struct dp_metadata *metadata = &client->metadata;
 	const struct wire_description *page = &answer->description;
 
 	if (metadata->answered == 0)
@@ -310,12 +305,12 @@ static void on_node_answer(void *context, const struct dp_answer *answer)
 
 static void on_any_answer(void *context, const struct dp_answer *answer)
 {
-	struct dp_metadata *metadata = context;
+	struct quorate_client *client = context;
 
 	if (answer->error == QR_OK) {
-		note_answer(metadata, answer, false);
-	} else if (metadata->answered == 0) {
-		end_round(client_of(metadata), answer->error);
+		note_answer(client, answer, false);
+	} else if (client->metadata.answered == 0) {
+		end_round(client, answer->error);
 	}
 }
 
@@ -392,7 +387,8 @@ static qr_ns next_round_ns(const struct quorate_client *client)
 
 	if (metadata->wanted > metadata->started)
 		return 0;
-	if (client->producers == NULL && client->readers == NULL && client->first_task == NULL)
+	if (LIST_EMPTY(&client->producers) && LIST_EMPTY(&client->readers) &&
+	    client->first_task == NULL)
 		return UINT64_MAX;
 	if (dp_client_stale_hints(client->machine) != metadata->stale_hints)
 		return metadata->ended_ns + STALE_PAUSE_NS;

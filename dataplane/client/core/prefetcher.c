@@ -309,8 +309,7 @@ static void follow_base(const struct fetch *fetch)
 	qr_offset end = dp_fetcher_base_end(fetch->fetcher);
 
 	queue->at->base_end = qr_later(queue->at->base_end, end);
-	if (queue->at->end < end)
-		queue->at->end = end;
+	queue->at->end = qr_later(queue->at->end, end);
 	if (queue->at->until < end && queue->prefetcher->config.until_is_end)
 		queue->at->until = end;
 }
@@ -368,10 +367,8 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 	}
 	if (queue->at->error == QUORATE_OK)
 		queue->at->fetched = batch->offset + count;
-	if (queue->at->end < queue->at->fetched)
-		queue->at->end = queue->at->fetched;
-	if (queue->at->visible_end < queue->at->fetched)
-		queue->at->visible_end = queue->at->fetched;
+	queue->at->end = qr_later(queue->at->end, queue->at->fetched);
+	queue->at->visible_end = qr_later(queue->at->visible_end, queue->at->fetched);
 	queue->at->is_loose = false;
 	set_paused(fetch, is_full(fetch) || (fetch->is_paused && fetch->has_slot));
 	notify(queue);
@@ -700,10 +697,8 @@ static void conclude(struct fetch *fetch, qr_ns now_ns)
 
 static void note_ends(struct dp_fetch_position *at, const struct dp_fetcher *fetcher)
 {
-	if (at->end < dp_fetcher_committed(fetcher))
-		at->end = dp_fetcher_committed(fetcher);
-	if (at->visible_end < dp_fetcher_committed(fetcher))
-		at->visible_end = dp_fetcher_committed(fetcher);
+	at->end = qr_later(at->end, dp_fetcher_committed(fetcher));
+	at->visible_end = qr_later(at->visible_end, dp_fetcher_committed(fetcher));
 	at->decided_end = qr_later(at->decided_end, dp_fetcher_decided_end(fetcher));
 	at->is_blocked = dp_fetcher_trouble(fetcher) == QR_LOCKED;
 }

@@ -58,13 +58,6 @@ static void close_query(void *context)
 	quorate_query_close(context);
 }
 
-static int check(void *context)
-{
-	const struct quorate_query *query = context;
-
-	return dp_outcome_report(&query->outcome);
-}
-
 static qr_ns deadline(const void *context)
 {
 	const struct quorate_query *query = context;
@@ -72,34 +65,48 @@ static qr_ns deadline(const void *context)
 	return query->retry_ns;
 }
 
-static void start(struct quorate_query *query, struct quorate_client *client,
-		  void (*serve)(void *context))
+/** `query` has its client, its kind, its task's `serve`, and the arguments of that kind. */
+static void start(struct quorate_query *query)
 {
-	query->client = client;
 	query->outcome.error = QUORATE_AGAIN;
 	query->retry_ns = UINT64_MAX;
-	query->task = (struct dp_task){
-		.serve = serve, .deadline = deadline, .close = close_query, .context = query};
-	dp_task_attach(client, &query->task);
-	serve(query);
+	query->task.deadline = deadline;
+	query->task.close = close_query;
+	query->task.context = query;
+	dp_task_attach(query->client, &query->task);
+	query->task.serve(query);
 }
 
-/** @return NULL: `ret_error` says why. */
-static struct quorate_query *allocate(struct quorate_client *client, int *ret_error)
+/** Start a copy of `wanted` that the program must close. */
+static int start_copy(const struct quorate_query *wanted, struct quorate_query **ret_query)
 {
 	struct quorate_query *query;
 
-	if (client->query_count == QUERIES_MAX) {
-		*ret_error = (int)dp_reason_give(
-			quorate_own_reason(), QR_CONFIG,
+	if (wanted->client->query_count == QUERIES_MAX) {
+		return DP_REFUSE(
+			QR_CONFIG,
 			"the client has %u open queries: close some with quorate_query_close",
 			QUERIES_MAX);
-		return NULL;
 	}
-	query = calloc(1, sizeof(*query));
-	*ret_error = dp_explain(query != NULL ? QUORATE_OK : QUORATE_NO_MEMORY);
-	client->query_count += query != NULL;
-	return query;
+	query = malloc(sizeof(*query));
+	if (query == NULL)
+		return dp_explain(QUORATE_NO_MEMORY);
+	*query = *wanted;
+	query->client->query_count++;
+	start(query);
+	*ret_query = query;
+	return QUORATE_OK;
+}
+
+/** Start a query on the caller's stack, and block until it ends. */
+static int run(struct quorate_query *query)
+{
+	int error;
+
+	start(query);
+	error = dp_block(query->client, dp_outcome_check, &query->outcome);
+	cancel(query);
+	return error;
 }
 
 static int wait_for(struct quorate_query *query, enum kind kind, int timeout_ms)
@@ -111,7 +118,7 @@ static int wait_for(struct quorate_query *query, enum kind kind, int timeout_ms)
 		return DP_REFUSE(QR_CONFIG, "this query is of another kind: call quorate_%s_wait",
 				 names[query->kind]);
 	}
-	return dp_wait(query->client, timeout_ms, check, query);
+	return dp_wait(query->client, timeout_ms, dp_outcome_check, &query->outcome);
 }
 
 /* ---- describe ---- */
@@ -133,14 +140,10 @@ static void serve_describe(void *context)
 
 int quorate_describe_async(struct quorate_client *client, struct quorate_query **ret_query)
 {
-	int error;
-	struct quorate_query *query = allocate(client, &error);
+	const struct quorate_query query = {
+		.client = client, .kind = DESCRIBE, .task.serve = serve_describe};
 
-	if (query == NULL)
-		return error;
-	start(query, client, serve_describe);
-	*ret_query = query;
-	return QUORATE_OK;
+	return start_copy(&query, ret_query);
 }
 
 int quorate_describe_wait(struct quorate_query *query, int timeout_ms,
@@ -239,11 +242,7 @@ static bool find_partition(struct quorate_query *query)
 		return false;
 	}
 	query->was_found = true;
-	query->question = (struct dp_question){.group = found->group,
-					       .replicas = found->replicas,
-					       .node = found->leader,
-					       .on_answer = on_answer,
-					       .context = query};
+	query->question = dp_question_for(query->client, dp_location_of(found), on_answer, query);
 	return true;
 }
 
@@ -264,27 +263,25 @@ static void serve_partition(void *context)
 	query->retry_ns = query->is_asked ? UINT64_MAX : dp_time_now() + DP_RETRY_NS;
 }
 
-static void start_on_partition(struct quorate_query *query, struct quorate_client *client,
-			       const char *log, uint32_t partition)
+static struct quorate_query on_partition(struct quorate_client *client, enum kind kind,
+					 const char *log, uint32_t partition)
 {
-	(void)snprintf(query->log, sizeof(query->log), "%s", log);
-	query->partition = partition;
-	query->until_ns = dp_time_now() + client->timeout_ns;
-	start(query, client, serve_partition);
+	struct quorate_query query = {.client = client,
+				      .kind = kind,
+				      .task.serve = serve_partition,
+				      .partition = partition,
+				      .until_ns = dp_time_now() + client->timeout_ns};
+
+	(void)snprintf(query.log, sizeof(query.log), "%s", log);
+	return query;
 }
 
 int quorate_tail_async(struct quorate_client *client, const char *log, uint32_t partition,
 		       struct quorate_query **ret_query)
 {
-	int error;
-	struct quorate_query *query = allocate(client, &error);
+	const struct quorate_query query = on_partition(client, TAIL, log, partition);
 
-	if (query == NULL)
-		return error;
-	query->kind = TAIL;
-	start_on_partition(query, client, log, partition);
-	*ret_query = query;
-	return QUORATE_OK;
+	return start_copy(&query, ret_query);
 }
 
 int quorate_tail_wait(struct quorate_query *query, int timeout_ms, uint64_t *ret_start,
@@ -302,28 +299,19 @@ int quorate_tail_wait(struct quorate_query *query, int timeout_ms, uint64_t *ret
 int quorate_tail(struct quorate_client *client, const char *log, uint32_t partition,
 		 uint64_t *ret_start, uint64_t *ret_end)
 {
-	struct quorate_query query = {.kind = TAIL};
-	int error;
+	struct quorate_query query = on_partition(client, TAIL, log, partition);
+	int error = run(&query);
 
-	start_on_partition(&query, client, log, partition);
-	error = dp_block(client, check, &query);
-	cancel(&query);
 	return error == QUORATE_OK ? quorate_tail_wait(&query, 0, ret_start, ret_end) : error;
 }
 
 int quorate_trim_async(struct quorate_client *client, const char *log, uint32_t partition,
 		       uint64_t before, struct quorate_query **ret_query)
 {
-	int error;
-	struct quorate_query *query = allocate(client, &error);
+	struct quorate_query query = on_partition(client, TRIM, log, partition);
 
-	if (query == NULL)
-		return error;
-	query->kind = TRIM;
-	query->before = before;
-	start_on_partition(query, client, log, partition);
-	*ret_query = query;
-	return QUORATE_OK;
+	query.before = before;
+	return start_copy(&query, ret_query);
 }
 
 int quorate_trim_wait(struct quorate_query *query, int timeout_ms)
@@ -334,11 +322,8 @@ int quorate_trim_wait(struct quorate_query *query, int timeout_ms)
 int quorate_trim(struct quorate_client *client, const char *log, uint32_t partition,
 		 uint64_t before)
 {
-	struct quorate_query query = {.kind = TRIM, .before = before};
-	int error;
+	struct quorate_query query = on_partition(client, TRIM, log, partition);
 
-	start_on_partition(&query, client, log, partition);
-	error = dp_block(client, check, &query);
-	cancel(&query);
-	return error;
+	query.before = before;
+	return run(&query);
 }

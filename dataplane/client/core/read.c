@@ -89,10 +89,8 @@ static struct dp_fetcher_config configure(const struct quorate_client *client,
 					       defaults->record_max_bytes, config.record_max_bytes);
 	config.read_bytes =
 		dp_first_set(options->read_bytes, defaults->read_bytes, config.read_bytes);
-	if (config.reorder_bytes < config.read_bytes) {
-		config.reorder_bytes = config.read_bytes < REORDER_MAX_BYTES ? config.read_bytes
-									     : REORDER_MAX_BYTES;
-	}
+	if (config.reorder_bytes < config.read_bytes)
+		config.reorder_bytes = (uint32_t)qr_earlier(config.read_bytes, REORDER_MAX_BYTES);
 	return config;
 }
 
@@ -116,21 +114,13 @@ int quorate_reader_open_async(struct quorate_client *client, const char *log, ui
 	reader->config = configure(client, options);
 	reader->on_batch = options->on_batch;
 	reader->user = options->user;
-	reader->next = client->readers;
-	client->readers = reader;
+	LIST_INSERT_HEAD(&client->readers, reader, link);
 	reader->task =
 		(struct dp_task){.serve = find_partition, .close = close_reader, .context = reader};
 	dp_task_attach(client, &reader->task);
 	find_partition(reader);
 	*ret_reader = reader;
 	return QUORATE_OK;
-}
-
-static int check_found(void *context)
-{
-	const struct quorate_reader *reader = context;
-
-	return dp_outcome_report(&reader->found);
 }
 
 int quorate_reader_open(struct quorate_client *client, const char *log, uint32_t partition,
@@ -142,7 +132,7 @@ int quorate_reader_open(struct quorate_client *client, const char *log, uint32_t
 
 	if (reader == NULL)
 		return error;
-	error = dp_block(client, check_found, reader);
+	error = dp_block(client, dp_outcome_check, &reader->found);
 	if (error != QUORATE_OK) {
 		quorate_reader_close(reader);
 		return error;
@@ -153,14 +143,9 @@ int quorate_reader_open(struct quorate_client *client, const char *log, uint32_t
 
 void quorate_reader_close(struct quorate_reader *reader)
 {
-	struct quorate_reader **at;
-
 	if (reader == NULL)
 		return;
-	at = &reader->client->readers;
-	while (*at != reader)
-		at = &(*at)->next;
-	*at = reader->next;
+	LIST_REMOVE(reader, link);
 	dp_task_detach(reader->client, &reader->task);
 	dp_fetcher_close(reader->machine);
 	free(reader);

@@ -77,11 +77,11 @@ void dp_admin_watch(struct quorate_client *client, dp_trouble_fn on_trouble, voi
 
 static void report_trouble(const struct quorate_client *client)
 {
-	const struct quorate_producer *producer = client->producers;
+	const struct quorate_producer *producer;
 
 	if (client->on_trouble == NULL)
 		return;
-	for (; producer != NULL; producer = producer->next) {
+	LIST_FOREACH (producer, &client->producers, link) {
 		if (producer->machine != NULL) {
 			client->on_trouble(client->trouble_context,
 					   (int)dp_producer_trouble(producer->machine));

@@ -2,39 +2,15 @@ package quorate
 
 /*
 #include <quorate_transactions.h>
-#include <stdlib.h>
-#include <string.h>
 
-// Copies of the reported parts, whose texts are only borrowed.
-struct listing {
-	struct quorate_undecided *parts;
-	size_t count;
-};
-
-static void copy_part(void *user, const struct quorate_undecided *part)
-{
-	struct listing *listing = user;
-	struct quorate_undecided copy = *part;
-
-	copy.id = strdup(part->id);
-	copy.name = strdup(part->name);
-	copy.log = strdup(part->log);
-	listing->parts = realloc(listing->parts, (listing->count + 1) * sizeof(copy));
-	if (listing->parts == NULL || copy.id == NULL || copy.name == NULL || copy.log == NULL)
-		abort(); // as Go does without memory
-	listing->parts[listing->count++] = copy;
-}
-
-static int list_undecided(struct quorate_client *client, struct listing *listing)
-{
-	return quorate_transactions_undecided(client, copy_part, listing);
-}
+void quorateAddUndecided(void *user, struct quorate_undecided *part);
 */
 import "C"
 
 import (
 	"context"
 	"fmt"
+	"runtime/cgo"
 	"time"
 	"unsafe"
 )
@@ -94,15 +70,20 @@ func (c *Client) Force(ctx context.Context, part Undecided, commit bool) (State,
 // Undecided lists the parts of all undecided transactions, ordered by id. It needs the right to monitor.
 func (c *Client) Undecided(ctx context.Context) ([]Undecided, error) {
 	return aside(ctx, c, func(client *C.struct_quorate_client) (parts []Undecided, err error) {
-		var listing C.struct_listing
-		err = errorOf(C.list_undecided(client, &listing))
-		for _, raw := range unsafe.Slice(listing.parts, listing.count) {
-			parts = append(parts, Undecided{takeText(raw.id), takeText(raw.name), takeText(raw.log), uint32(raw.partition),
-				states[C.int(raw.state)], uint64(raw.offset), uint64(raw.end), time.Duration(raw.age_ns)})
-		}
-		C.free(unsafe.Pointer(listing.parts))
+		list := cgo.NewHandle(&parts)
+		defer list.Delete()
+		err = errorOf(C.quorate_transactions_undecided(client, C.quorate_undecided_fn(C.quorateAddUndecided), unsafe.Pointer(&list)))
 		return parts, err
 	})
+}
+
+// quorateAddUndecided is the callback of Undecided. user points to the handle of its list.
+//
+//export quorateAddUndecided
+func quorateAddUndecided(user unsafe.Pointer, raw *C.struct_quorate_undecided) {
+	parts := (*cgo.Handle)(user).Value().(*[]Undecided)
+	*parts = append(*parts, Undecided{C.GoString(raw.id), C.GoString(raw.name), C.GoString(raw.log), uint32(raw.partition),
+		states[C.int(raw.state)], uint64(raw.offset), uint64(raw.end), time.Duration(raw.age_ns)})
 }
 
 // Trim deletes a partition's records before an offset, for good. If the context ends first, the trim may
@@ -112,11 +93,6 @@ func (c *Client) Trim(ctx context.Context, log string, partition uint32, before 
 		return C.quorate_trim(client, log, C.uint32_t(partition), C.uint64_t(before))
 	})
 	return err
-}
-
-func takeText(text *C.char) string {
-	defer C.free(unsafe.Pointer(text))
-	return C.GoString(text)
 }
 
 func (c *Client) ask(ctx context.Context, id, log string, call func(client *C.struct_quorate_client, id, log *C.char, state *C.int) C.int) (State, error) {
