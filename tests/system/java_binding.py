@@ -78,6 +78,34 @@ def explains_a_bad_library(nodes):
   check("QuorateException: libquorate 0.4.0 is too old" in said, said)
 
 
+MOVED = """
+import java.nio.file.*;
+import quorate.*;
+
+public class Moved {
+  public static void main(String[] arguments) throws Exception {
+    try (Client client = Client.connect()) {
+      Transaction transaction = client.transactor(java.util.Map.of()).begin();
+      transaction.send("moved", LogRecord.of("key", "value"));
+      String id = transaction.id();
+      transaction.commit();
+      System.out.println(client.outcome(id).join());
+      Files.copy(Path.of(arguments[0]), Path.of(System.getenv("QUORATE_CONFIG")), StandardCopyOption.REPLACE_EXISTING);
+      System.out.println(client.outcome(id).handle((outcome, error) -> error == null ? outcome : error).join());
+    }
+  }
+}
+"""
+
+
+def a_found_cluster_stays_the_same(nodes):
+  """after the configuration has changed, no other cluster is asked for a transaction's outcome"""
+  with tap.running_cluster(nodes=1, logs=["moved", "demo"]) as later:
+    config = shutil.copy(nodes.config, f"{WORK}/found.ini")
+    said = run("java", *QUICK_START, "-cp", classes(), write("Moved.java", MOVED), later.config, QUORATE_CONFIG=config, QUORATE_CONTEXT="")
+  check(re.match(f"COMMITTED\n.*describes cluster '{later.name}', not '{nodes.name}'", said), said)
+
+
 @functools.cache
 def report(nodes):
   # Without escape analysis, which the first tier lacks, the compiler cannot hide an allocation.
@@ -118,10 +146,10 @@ def make():
     raise Skip("the JDK is not installed")
   shutil.rmtree(WORK, ignore_errors=True)
   os.makedirs(WORK)
-  logs = ["demo", "orders", "counter:partitions=3", *(name.lower() + ":partitions=3" * name.startswith("testMachine") for name in OWN_TESTS)]
+  logs = ["moved", "demo", "orders", "counter:partitions=3", *(name.lower() + ":partitions=3" * name.startswith("testMachine") for name in OWN_TESTS)]
   with tap.running_cluster(nodes=1, logs=logs) as nodes:
     yield nodes
 
 
 if __name__ == "__main__":
-  tap.run([matches_the_headers, *map(own_test, OWN_TESTS), explains_a_bad_library, manual], make)
+  tap.run([matches_the_headers, *map(own_test, OWN_TESTS), explains_a_bad_library, a_found_cluster_stays_the_same, manual], make)

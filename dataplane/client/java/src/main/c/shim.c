@@ -68,6 +68,7 @@ INT(configSet, quorate_config_set(P(h), P(name), P(value)), jlong h, jlong name,
 VOID(configDestroy, quorate_config_destroy(P(h)), jlong h)
 INT(connectAsync, quorate_connect_async(P(config), P(out)), jlong config, jlong out)
 INT(connectWait, quorate_connect_wait(P(h), 0), jlong h)
+LONG(clusterName, quorate_cluster_name(P(h)), jlong h)
 VOID(close, quorate_close(P(h)), jlong h)
 INT(poll, quorate_poll(P(h), 0), jlong h)
 INT(fd, quorate_fd(P(h)), jlong h)

@@ -2,6 +2,7 @@ package quorate;
 
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -108,11 +109,12 @@ public final class Client implements AutoCloseable {
 
   /** {@return the final outcome of the transaction with this id} It decides a transaction that is undecided. */
   public CompletableFuture<Transaction.Outcome> outcome(String id) {
+    Map<String, Object> sameCluster = new HashMap<>(settings); // a new search might find another cluster
     synchronized (poller) {
-      poller.enter();
+      sameCluster.put("cluster", Native.text(Native.clusterName(poller.enter())));
     }
     return CompletableFuture.supplyAsync(() -> {
-      try (Client own = connect(settings)) { // the library blocks in this call, which would stall our leases
+      try (Client own = connect(sameCluster)) { // the library blocks in this call, which would stall our leases
         synchronized (own.poller) {
           Native.check(Native.transactionOutcome(own.poller.enter(), own.poller.arena.text(id), own.poller.outAddress));
           return switch (own.poller.out.getInt(0)) {

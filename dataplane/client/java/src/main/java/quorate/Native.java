@@ -136,6 +136,7 @@ final class Native {
   static native void configDestroy(long handle);
   static native int connectAsync(long config, long out);
   static native int connectWait(long handle);
+  static native long clusterName(long handle);
   static native void close(long handle);
   static native int poll(long handle);
   static native int fd(long handle);
