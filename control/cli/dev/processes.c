@@ -23,8 +23,6 @@
 #include <unistd.h>
 
 #define SHOWN_BYTES 1000 /* of the servers' output, after a failure */
-#define NOT_FOUND_STATUS 127
-#define SIGNALLED_STATUS 128
 
 static sigset_t mask(int how, int number)
 {
@@ -130,8 +128,7 @@ static bool note_end(struct ctl_dev_processes *processes, pid_t pid, int status)
 {
 	if (pid == processes->command) {
 		processes->command = 0;
-		processes->command_status = WIFEXITED(status) ? WEXITSTATUS(status)
-							      : SIGNALLED_STATUS + WTERMSIG(status);
+		processes->command_status = ctl_programs_exit_code(status);
 	}
 	for (uint32_t s = 0; s < processes->count; s++) {
 		if (pid == processes->servers[s].pid) {
@@ -141,16 +138,6 @@ static bool note_end(struct ctl_dev_processes *processes, pid_t pid, int status)
 		}
 	}
 	return true;
-}
-
-/** Returns the child's status. */
-static int await_end(pid_t pid)
-{
-	int status = 0;
-
-	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	return status;
 }
 
 /** Wait for the next event. Returns false if a server has ended. */
@@ -190,11 +177,8 @@ bool ctl_dev_serve(struct ctl_dev_processes *processes, char **command)
 		/* As with system(3), the command decides what Ctrl-C means. */
 		(void)signal(SIGINT, SIG_IGN);
 		pid = fork_child(SIGTERM);
-		if (pid == 0) {
-			(void)execvp(command[0], command);
-			ctl_complain("cannot run %s: %s", command[0], strerrordesc_np(errno));
-			_exit(NOT_FOUND_STATUS);
-		}
+		if (pid == 0)
+			ctl_programs_exec(command, NULL);
 		if (pid < 0)
 			return false;
 		processes->command = pid;
@@ -210,7 +194,8 @@ void ctl_dev_processes_fini(struct ctl_dev_processes *processes)
 {
 	if (processes->command != 0) {
 		(void)kill(processes->command, SIGTERM);
-		(void)note_end(processes, processes->command, await_end(processes->command));
+		(void)note_end(processes, processes->command,
+			       ctl_programs_wait(processes->command));
 	}
 	/* The first server has the nodes, which the others need until they have stopped. */
 	for (uint32_t s = 0; s < processes->count; s++) {
@@ -227,7 +212,7 @@ void ctl_dev_processes_fini(struct ctl_dev_processes *processes)
 		if (s == 0 && pid != 0)
 			(void)kill(pid, SIGTERM);
 		if (pid != 0)
-			(void)await_end(pid);
+			(void)ctl_programs_wait(pid);
 	}
 	(void)close(processes->ended_fd);
 	(void)close(processes->ready_fd);

@@ -26,7 +26,6 @@
 #include <unistd.h>
 
 #define PAUSE_MS 10
-#define SIGNALLED_STATUS 128
 
 bool ctl_job_fork(struct ctl_job *ret_job)
 {
@@ -88,7 +87,7 @@ static int await_end(pid_t pid, qr_ns until_ns)
 		}
 		(void)poll(NULL, 0, PAUSE_MS);
 	}
-	return WIFEXITED(status) ? WEXITSTATUS(status) : SIGNALLED_STATUS + WTERMSIG(status);
+	return ctl_programs_exit_code(status);
 }
 
 void ctl_job_wait(struct ctl_job *job, qr_ns until_ns)

@@ -6,6 +6,7 @@
 #include "control/cli/records/leased.h"
 
 #include "control/shared/base/clock.h"
+#include "control/shared/base/programs.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,15 +14,11 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define TERMINATE 0	 /* sent in place of a deadline */
-#define EXIT_NOT_RUN 126 /* as a shell has them */
-#define EXIT_NOT_FOUND 127
-#define EXIT_SIGNAL 128
+#define TERMINATE 0 /* sent in place of a deadline */
 
 struct watchdog {
 	int fd; /* -1: ignore the CLI */
@@ -31,27 +28,13 @@ struct watchdog {
 	sigset_t sleep_mask; /* admits only SIGCHLD */
 };
 
-static int exit_code(int status)
+static _Noreturn void become_command(char **command, const sigset_t *mask)
 {
-	return WIFSIGNALED(status) ? EXIT_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
-}
-
-static _Noreturn void become_command(char **command, pid_t watchdog, const sigset_t *mask)
-{
-	int error;
-
-	(void)signal(SIGINT, SIG_DFL);
-	(void)signal(SIGTERM, SIG_DFL);
-	(void)signal(SIGPIPE, SIG_DFL);
-	(void)pthread_sigmask(SIG_SETMASK, mask, NULL);
 	if (isatty(STDIN_FILENO)) /* reading there would stop a group in the background */
 		(void)dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-	if (setpgid(0, 0) == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == watchdog)
-		(void)execvp(command[0], command);
-	error = errno;
-	ctl_complain("'%s' cannot be run (%s): check the words after '--'", command[0],
-		     strerrordesc_np(error));
-	_exit(error == ENOENT ? EXIT_NOT_FOUND : EXIT_NOT_RUN);
+	if (setpgid(0, 0) != 0)
+		_exit(CTL_EXIT_FAILED);
+	ctl_programs_exec(command, mask);
 }
 
 static void on_child(int number)
@@ -113,10 +96,9 @@ static void complain_of_fork(void)
 
 static _Noreturn void watch(struct watchdog watchdog, char **command, qr_ns grace_ns)
 {
-	pid_t self = getpid();
 	sigset_t original;
 	bool was_in_time;
-	int status = 0;
+	int status;
 
 	(void)sigfillset(&watchdog.sleep_mask);
 	(void)pthread_sigmask(SIG_BLOCK, &watchdog.sleep_mask, &original);
@@ -127,9 +109,9 @@ static _Noreturn void watch(struct watchdog watchdog, char **command, qr_ns grac
 		ctl_complain("the lease has ended before the command could start");
 		_exit(CTL_EXIT_CONFLICT);
 	}
-	watchdog.command = fork();
+	watchdog.command = ctl_programs_fork(SIGKILL);
 	if (watchdog.command == 0)
-		become_command(command, self, &original);
+		become_command(command, &original);
 	if (watchdog.command < 0) {
 		complain_of_fork();
 		_exit(CTL_EXIT_FAILED);
@@ -144,10 +126,10 @@ static _Noreturn void watch(struct watchdog watchdog, char **command, qr_ns grac
 	}
 	(void)kill(-watchdog.command, SIGKILL); /* also what an ended command has left behind */
 	(void)kill(watchdog.command, SIGKILL);	/* which may have changed its group */
-	(void)waitpid(watchdog.command, &status, 0);
+	status = ctl_programs_wait(watchdog.command);
 	if (!was_in_time)
 		ctl_complain("the lease has ended, so '%s' was stopped", command[0]);
-	_exit(was_in_time ? exit_code(status) : CTL_EXIT_CONFLICT);
+	_exit(was_in_time ? ctl_programs_exit_code(status) : CTL_EXIT_CONFLICT);
 }
 
 bool ctl_leased_start(char **command, qr_ns until_ns, qr_ns grace_ns, struct ctl_leased *ret_leased)
@@ -188,10 +170,6 @@ void ctl_leased_terminate(const struct ctl_leased *leased)
 
 enum ctl_exit ctl_leased_finish(const struct ctl_leased *leased)
 {
-	int status = 0;
-
 	(void)close(leased->fd);
-	while (waitpid(leased->watchdog, &status, 0) < 0 && errno == EINTR)
-		;
-	return (enum ctl_exit)exit_code(status);
+	return (enum ctl_exit)ctl_programs_exit_code(ctl_programs_wait(leased->watchdog));
 }

@@ -9,22 +9,19 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "control/shared/base/programs.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define ROUND_MAX (4 * QR_SECOND) /* of the daemons; the first gets half of it */
 #define FAREWELL (5 * QR_SECOND)
 #define IDLE (3600 * QR_SECOND)
-#define EXIT_NOT_RUN 126 /* as a shell has them */
-#define EXIT_NOT_FOUND 127
-#define EXIT_SIGNAL 128
 
 struct keeping {
 	struct ctl_arguments *arguments;
@@ -45,33 +42,28 @@ static void on_child(int number)
 
 static bool start(struct keeping *keeping, char **command)
 {
-	pid_t parent = getpid();
 	sigset_t blocked;
+	sigset_t before;
 
 	(void)sigemptyset(&blocked);
 	(void)sigaddset(&blocked, SIGCHLD);
 	(void)pthread_sigmask(SIG_BLOCK, &blocked, &keeping->waiting);
 	(void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = on_child}, NULL);
 	(void)fflush(NULL);
-	keeping->child = command != NULL ? fork() : 0;
-	if (command == NULL || keeping->child > 0)
+	if (command == NULL)
 		return true;
-	if (keeping->child < 0) {
-		ctl_complain("no process can be started (%s): raise the limit",
-			     strerrordesc_np(errno));
-		keeping->child = 0;
-		return false;
-	}
-	(void)signal(SIGINT, SIG_DFL);
-	(void)signal(SIGTERM, SIG_DFL);
-	(void)signal(SIGPIPE, SIG_DFL);
-	(void)pthread_sigmask(SIG_SETMASK, &keeping->waiting, NULL);
-	if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent)
-		(void)execvp(command[0], command);
-	keeping->status = errno;
-	ctl_complain("'%s' cannot be run (%s): check the words after '--'", command[0],
-		     strerrordesc_np(keeping->status));
-	_exit(keeping->status == ENOENT ? EXIT_NOT_FOUND : EXIT_NOT_RUN);
+	/* In the child, the inherited handler would swallow an early SIGTERM. */
+	(void)sigaddset(&blocked, SIGTERM);
+	(void)pthread_sigmask(SIG_BLOCK, &blocked, &before);
+	keeping->child = ctl_programs_fork(SIGTERM);
+	if (keeping->child == 0)
+		ctl_programs_exec(command, &keeping->waiting);
+	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+	if (keeping->child > 0)
+		return true;
+	ctl_complain("no process can be started (%s): raise the limit", strerrordesc_np(errno));
+	keeping->child = 0;
+	return false;
 }
 
 /* @return false: a signal came, or the command has ended. */
@@ -100,13 +92,10 @@ static enum ctl_exit end_command(struct keeping *keeping)
 {
 	if (keeping->child != 0) {
 		(void)kill(keeping->child, SIGTERM);
-		while (waitpid(keeping->child, &keeping->status, 0) < 0 && errno == EINTR)
-			;
+		keeping->status = ctl_programs_wait(keeping->child);
 	}
 	keeping->arguments->options->is_answered = true;
-	return (enum ctl_exit)(WIFSIGNALED(keeping->status)
-				       ? EXIT_SIGNAL + WTERMSIG(keeping->status)
-				       : WEXITSTATUS(keeping->status));
+	return (enum ctl_exit)ctl_programs_exit_code(keeping->status);
 }
 
 /* ---- the instance ---- */

@@ -1,12 +1,19 @@
 /* Finds Quorate's other programs, and creates processes for them. Owns nothing. */
 #include "control/shared/base/programs.h"
 
+#include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/wait.h>
 #include <unistd.h>
+
+#define EXIT_NOT_RUN 126
+#define EXIT_NOT_FOUND 127
+#define EXIT_SIGNAL 128
 
 char *ctl_programs_own_folder(void)
 {
@@ -47,4 +54,33 @@ pid_t ctl_programs_fork(int orphan_signal)
 	if (child == 0 && (prctl(PR_SET_PDEATHSIG, orphan_signal) != 0 || getppid() != parent))
 		_exit(EXIT_FAILURE);
 	return child;
+}
+
+void ctl_programs_exec(char **command, const sigset_t *mask)
+{
+	int error;
+
+	(void)signal(SIGINT, SIG_DFL);
+	(void)signal(SIGTERM, SIG_DFL);
+	(void)signal(SIGPIPE, SIG_DFL);
+	(void)pthread_sigmask(SIG_SETMASK, mask, NULL);
+	(void)execvp(command[0], command);
+	error = errno;
+	ctl_complain("'%s' cannot be run (%s): check the words after '--'", command[0],
+		     strerrordesc_np(error));
+	_exit(error == ENOENT ? EXIT_NOT_FOUND : EXIT_NOT_RUN);
+}
+
+int ctl_programs_wait(pid_t child)
+{
+	int status = 0;
+
+	while (waitpid(child, &status, 0) < 0 && errno == EINTR)
+		;
+	return status;
+}
+
+int ctl_programs_exit_code(int status)
+{
+	return WIFSIGNALED(status) ? EXIT_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
 }
