@@ -3,6 +3,7 @@
 
 import json
 import os
+import pathlib
 import re
 import subprocess
 
@@ -86,7 +87,10 @@ def it_comes_back(nodes, newcomer):
     newcomer.stop()
     nodes.kill_all()
     nodes.start()
+    config = pathlib.Path(newcomer.data, "quorate.ini")
+    config.write_text(config.read_text(encoding="utf-8") + "; edited\n", encoding="utf-8-sig")
     newcomer.start()
+    check("; edited" in config.read_text(encoding="utf-8"), "a file with a byte order mark was replaced")
     nodes.leader()
     wait_for(lambda: hosts(nodes) == [1, 2, 3, 4], PATIENCE_S, "who hosts the log after the restart")
     nodes.quorate("append", "demo", input=b"again\n")

@@ -23,6 +23,7 @@
 #include "control/shared/token/secret.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/config/text.h"
 #include "dataplane/host/listener.h"
 #include "dataplane/keys/keys.h"
 
@@ -79,17 +80,13 @@ struct joining {
 /* The file of an earlier start, and the number in it; NULL: there is none. To free. */
 static char *read_file(struct joining *joining)
 {
-	FILE *stream = fopen(joining->file, "re");
+	struct dp_config_problem unused;
 	unsigned long node = 0;
 	char *text = NULL;
-	size_t room = 0;
 
-	if (stream == NULL)
-		return NULL;
-	if (getdelim(&text, &room, '\0', stream) > 0 &&
+	if (dp_config_read(joining->file, &text, &unused) == QR_OK &&
 	    strncmp(text, FIRST_WORDS, strlen(FIRST_WORDS)) == 0)
 		node = strtoul(text + strlen(FIRST_WORDS), NULL, 10);
-	(void)fclose(stream);
 	joining->node = node <= QR_NODE_MAX ? (qr_node)node : 0;
 	return text;
 }
