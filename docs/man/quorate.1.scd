@@ -711,7 +711,7 @@ Many commands have these options:
 	- *--data*=_DIRECTORY_: where the nodes keep their logs; default ./quorate-data
 
 *config check* _[FILE]_
-	List every problem of a configuration, with its line and how to fix it. Exits with 2 when there is one. QUORATE\_SECTION\_KEY in the environment counts, as it does for quorated. The files in 'directory' of [services] are checked too.
+	List every problem of a configuration, with its line and how to fix it. Exits with 2 when there is one. QUORATE\_SECTION\_KEY in the environment counts, as it does for quorated. The key file and the files in 'directory' of [services] are checked too.
 
 *config show* _[FILE]_
 	Print the configuration in effect, with all defaults and with what the environment changes.
@@ -913,6 +913,7 @@ See _operations/setup.md_, _operations/encryption.md_ and _start/dev.md_.
 
 *config check*, *context*, *completion*
 	Once each line is valid, *check* tests that the lines agree, and then the files of services, except whether a daemon may connect to their addresses.
+	It tests the key file if this user can read one. A faulty key file is a problem with *[security]*, and otherwise a warning.
 	A context, below _$XDG\_CONFIG\_HOME_ if that is set, saves *--api*, *--config*, or *--endpoints* with *--cluster*, and also *--ca*. The package installs the completion script. It completes commands, options and contexts,
 	waits up to 100 ms for the names of logs and nodes, and asks a daemon for users, clients, roles, issuers, services and instances.
 

@@ -18,7 +18,7 @@
 static const char check_doc[] =
 	"List every problem of a configuration, with its line and how to fix it.\v"
 	"Exits with 2 when there is one. QUORATE_SECTION_KEY in the environment counts, as it does "
-	"for quorated. The files in 'directory' of [services] are checked too.\n\n"
+	"for quorated. The key file and the files in 'directory' of [services] are checked too.\n\n"
 	"Examples:\n"
 	"  quorate config check\n"
 	"  quorate config check new.ini && mv new.ini /etc/quorate/quorate.ini";
@@ -66,6 +66,7 @@ static enum ctl_exit check(const char *path, const struct ctl_options *options)
 	problems = ctl_config_problems_find(text, path, config);
 	if (json_array_size(problems) == 0) {
 		ctl_config_problems_add_devices(config, problems);
+		ctl_config_problems_add_key(config, problems);
 		ctl_config_problems_add_services(config, problems);
 		ctl_config_problems_warn_of_machines(config);
 	}

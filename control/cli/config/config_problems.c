@@ -15,6 +15,7 @@
 
 #include "consensus/base/address.h"
 #include "dataplane/config/text.h"
+#include "dataplane/keys/keys.h"
 
 #include <fnmatch.h>
 #include <net/if.h>
@@ -136,6 +137,7 @@ json_t *ctl_config_problems_find(const char *text, const char *name, struct dp_c
 			       name, line);
 		(void)add(problems, &problem, name);
 	}
+	ret_config->source_is_file = true; /* so a relative key file lies beside it */
 	/* what needs several keys means something only when each of them does */
 	if (json_array_size(problems) == 0 &&
 	    (dp_config_environment(ret_config, &problem) != QR_OK ||
@@ -168,6 +170,29 @@ void ctl_config_problems_add_devices(const struct dp_config *config, json_t *pro
 	if (qr_nodes_count(wrong) == config->node_count) {
 		ctl_json_append(problems, json_pack("{s:n, s:s}", "line", "text", text));
 	} else if (wrong != 0) {
+		ctl_complain("warning: %s", text);
+	}
+	free(text);
+}
+
+char *ctl_config_find_key_problem(const struct dp_config *config)
+{
+	struct dp_keys_problem problem;
+	struct seal_keyring ring;
+	enum qr_error error = dp_keys_load(config->security_key, &ring, &problem);
+
+	seal_wipe(&ring, sizeof(ring));
+	return error == QR_CONFIG ? ctl_heap_print("%s", problem.text) : NULL;
+}
+
+void ctl_config_problems_add_key(const struct dp_config *config, json_t *problems)
+{
+	char *text = ctl_config_find_key_problem(config);
+
+	if (text != NULL && config->security_mode != SEAL_MODE_OFF) {
+		ctl_json_append(problems,
+				json_pack("{s:n, s:o}", "line", "text", ctl_json_string(text)));
+	} else if (text != NULL) {
 		ctl_complain("warning: %s", text);
 	}
 	free(text);

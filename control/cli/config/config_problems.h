@@ -24,6 +24,11 @@ bool ctl_config_is_bus_address(const char *device);
 /** Report the devices that the profile cannot open. */
 void ctl_config_problems_add_devices(const struct dp_config *config, json_t *problems);
 
+/** Why the key file cannot be used, to free. NULL: it is sound, or this user cannot read it. */
+char *ctl_config_find_key_problem(const struct dp_config *config);
+/** Report that problem. Only a secured node refuses to start, so others get a warning. */
+void ctl_config_problems_add_key(const struct dp_config *config, json_t *problems);
+
 /** Warn if one of several machines would hold a majority of a log of the file. */
 void ctl_config_problems_warn_of_machines(const struct dp_config *config);
 

@@ -9,6 +9,7 @@
 #include "control/cli/identity/cluster_key.h"
 #include "control/cli/api/api.h"
 #include "control/cli/command.h"
+#include "control/cli/config/config_problems.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/cli/watch/status_table.h"
@@ -212,65 +213,53 @@ static enum ctl_exit create(struct keys *keys)
 	return CTL_EXIT_OK;
 }
 
-/* @return NULL: why not has been told. */
-static struct keys *open_keys(struct ctl_options *options, bool may_create, enum ctl_exit *ret_exit)
+/* Prints the reason for a failure. The caller calls close_keys in either case. */
+static enum ctl_exit open_keys(struct keys *keys, struct ctl_options *options, bool may_create)
 {
-	struct dp_config *config = ctl_options_config(options, true, ret_exit);
 	struct dp_keys_problem problem;
-	struct keys *keys;
+	enum ctl_exit result;
 	enum qr_error error;
 
-	if (config == NULL)
-		return NULL;
-	keys = ctl_heap_take(1, sizeof(*keys));
-	keys->options = options;
-	keys->config = config;
-	error = dp_keys_load(config->security_key, &keys->ring, &problem);
-	if (error == QR_NOT_FOUND && may_create) {
-		*ret_exit = create(keys);
-	} else if (error != QR_OK) {
+	*keys = (struct keys){.options = options,
+			      .config = ctl_options_config(options, true, &result)};
+	if (keys->config == NULL)
+		return result;
+	error = dp_keys_load(keys->config->security_key, &keys->ring, &problem);
+	if (error == QR_NOT_FOUND && may_create)
+		return create(keys);
+	if (error != QR_OK)
 		ctl_complain("%s", problem.text);
-		*ret_exit = CTL_EXIT_FAILED;
-	}
-	if (*ret_exit == CTL_EXIT_OK)
-		return keys;
-	free(config);
-	free(keys);
-	return NULL;
+	return error == QR_OK ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 }
 
 static void close_keys(struct keys *keys)
 {
 	free(keys->config);
 	seal_wipe(keys, sizeof(*keys));
-	free(keys);
 }
 
 enum ctl_exit ctl_cluster_key_spread(struct ctl_options *options)
 {
-	enum ctl_exit result;
-	struct keys *keys = open_keys(options, true, &result);
+	struct keys keys;
+	enum ctl_exit result = open_keys(&keys, options, true);
 
-	if (keys == NULL)
-		return result;
-	result = await_nodes(keys);
-	close_keys(keys);
+	if (result == CTL_EXIT_OK)
+		result = await_nodes(&keys);
+	close_keys(&keys);
 	return result;
 }
 
 void ctl_cluster_key_warn(const struct ctl_options *options)
 {
 	struct dp_config *config = ctl_target_peek_config(&options->target);
-	struct seal_keyring *ring = ctl_heap_take(1, sizeof(*ring));
+	char *problem = config != NULL ? ctl_config_find_key_problem(config) : NULL;
 	struct ctl_findings findings = {0};
-	struct dp_keys_problem problem;
 
-	if (config != NULL && dp_keys_load(config->security_key, ring, &problem) == QR_CONFIG)
-		ctl_findings_add(&findings, "KEY FILE: %s", problem.text);
+	if (problem != NULL)
+		ctl_findings_add(&findings, "KEY FILE: %s", problem);
 	ctl_status_print_findings(&findings, stdout, CTL_STYLE_WARN);
 	ctl_findings_fini(&findings);
-	seal_wipe(ring, sizeof(*ring));
-	free(ring);
+	free(problem);
 	free(config);
 }
 
@@ -396,23 +385,25 @@ static enum ctl_exit rotate(struct keys *keys)
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	struct ctl_options *options = arguments->options;
-	enum ctl_exit result;
-	struct keys *keys = open_keys(options, !arguments->own->rotates, &result);
+	struct keys keys;
+	enum ctl_exit result = open_keys(&keys, options, !arguments->own->rotates);
 
-	if (keys == NULL)
+	if (result != CTL_EXIT_OK) {
+		close_keys(&keys);
 		return result;
+	}
 	ctl_interrupt_catch();
 	if (arguments->own->rotates) {
-		result = rotate(keys);
+		result = rotate(&keys);
 	} else if (options->cluster != NULL && !ctl_cluster_is_silent(options->cluster)) {
-		result = await_nodes(keys); /* it is new */
+		result = await_nodes(&keys); /* it is new */
 		result = result == CTL_EXIT_UNHEALTHY ? CTL_EXIT_OK : result;
 	} else {
 		result = ctl_options_look(options);
 	}
 	if (options->cluster != NULL)
-		print(keys);
-	close_keys(keys);
+		print(&keys);
+	close_keys(&keys);
 	return result;
 }
 

@@ -12,7 +12,7 @@ ROW(can_stop_node, GET, "/v1/nodes/{node}/can-stop", NULL, "wait force?", "canSt
 	.parameters = PARAMETERS(FLAG("force", "ignore partitions that have too few voters to spare one")))
 ROW(drain_node, POST, "/v1/nodes/{node}/drain", NULL, "dry_run?", "drainNode", "Take a node out of service", .destroys = true)
 ROW(resume_node, POST, "/v1/nodes/{node}/resume", NULL, "dry_run?", "resumeNode", "Put a node back into service")
-ROW(rebalance, POST, "/v1/rebalance", &ctl_api_rebalance, "dry_run?", "rebalance", "Raise and spread the replicas of all logs")
+ROW(rebalance, POST, "/v1/rebalance", &ctl_api_rebalance, "dry_run?", "rebalance", "Raise and spread the replicas of all logs", .destroys = true)
 ROW(get_autopilot, GET, "/v1/autopilot", NULL, "fresh?", "getAutopilot", "The autopilot's settings, and what it does or waits for")
 ROW(set_autopilot, PATCH, "/v1/autopilot", &ctl_api_autopilot_change, "dry_run?", "setAutopilot", "Turn the autopilot on or off, or pause it for maintenance")
 ROW(set_balance, PUT, "/v1/balance", &ctl_api_balance, "dry_run?", "setBalance", "Set whether the cluster balances leadership across the nodes")
@@ -50,14 +50,14 @@ ROW(can_i, GET, "/v1/can-i", NULL, "verb resource log service consumer_group as 
 	.parameters = PARAMETERS({"as", CTL_FIELD_TEXT, CTL_OPTION("as", "SUBJECT", "for another: user:NAME, client:NAME")}))
 
 ROW(create_token, POST, "/v1/tokens", &ctl_api_new_token, "dry_run?", "createToken", "Create an access token for a user or a client")
-ROW(revoke_token, POST, "/v1/tokens/revoke", &ctl_api_revocation, "dry_run?", "revokeToken", "Revoke a token, or all tokens of a subject")
+ROW(revoke_token, POST, "/v1/tokens/revoke", &ctl_api_revocation, "dry_run?", "revokeToken", "Revoke a token, or all tokens of a subject", .destroys = true)
 ROW(get_keys, GET, "/v1/keys", NULL, "fresh?", "getKeys", "The keys that sign and verify tokens")
-ROW(rotate_keys, POST, "/v1/keys/rotate", NULL, "drop? dry_run?", "rotateKeys", "Sign with a new key",
+ROW(rotate_keys, POST, "/v1/keys/rotate", NULL, "drop? dry_run?", "rotateKeys", "Sign with a new key", .destroys = true,
 	.parameters = PARAMETERS(FLAG("drop", "forget the older keys: all their tokens end now")))
 
 ROW(delete_service, DELETE, "/v1/services/{service}", NULL, "dry_run?", "deleteService", "Remove a service with all its instances, and free its name", .destroys = true)
 ROW(register_address, POST, "/v1/services/{service}/instances", &ctl_api_registration, "dry_run?", "registerAddress", "Register an instance whose id is ADDRESS:PORT")
 ROW(register, PUT, "/v1/services/{service}/instances/{instance}", &ctl_api_registration, "dry_run?", "register", "Register an instance, or replace its registration")
-ROW(deregister, DELETE, "/v1/services/{service}/instances/{instance}", NULL, "dry_run?", "deregister", "Remove an instance")
+ROW(deregister, DELETE, "/v1/services/{service}/instances/{instance}", NULL, "dry_run?", "deregister", "Remove an instance", .destroys = true)
 
 /* clang-format on */

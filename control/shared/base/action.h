@@ -19,7 +19,7 @@ struct ctl_action {
 	const char *id; /* in /openapi.json and in the audit log */
 	const char *summary;
 	const struct ctl_field *parameters; /* those of `query` that are options of its command */
-	/* Some request to it destroys records, a member, offsets, an identity or a service. */
+	/* Some request to it destroys records, offsets, members, identities, tokens or services. */
 	bool destroys;
 };
 

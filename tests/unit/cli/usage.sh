@@ -121,6 +121,15 @@ expect 'problems as JSON' 2 '"line": 5' config check bad.ini -o json
 expect 'a configuration that is no file' 2 'cannot be read: Is a directory' config check .
 printf '\xff\xfe[\0' >wide.txt
 expect 'a configuration in UTF-16' 2 'is UTF-16: convert' config check wide.txt
+printf '[security]\nkey = %s/wide.key\n' "$work" | cat good.ini - >secured.ini
+expect 'a key file that does not exist yet' 0 'sound' config check secured.ini
+install -m 600 wide.txt wide.key
+expect 'a key file in UTF-16' 2 'wide.key is UTF-16: convert' config check secured.ini
+printf '%064x\n' 1 >wide.key
+expect 'a sound key file' 0 'sound' config check secured.ini
+install -m 600 wide.txt cluster.key
+expect 'a faulty key file that no node needs' 0 'warning: key file' config check good.ini
+rm cluster.key
 expect 'SCRAM keys in UTF-16' 2 'is UTF-16: convert' user create eve --scram-file wide.txt
 printf '\xef\xbb\xbf{"roles": []}\r\n' >marked.json
 expect 'JSON with a byte order mark is read' 2 'must hold only SCRAM keys' user create eve --scram-file marked.json
@@ -223,6 +232,10 @@ expect 'what destroys says where, before it does' 1 "this changes cluster 'c' ch
 	log delete orders --yes --timeout 0.2
 expect 'so does the removal of a member' 3 "this changes cluster 'c'" member remove orders 2 --timeout 0.2
 expect 'and its replacement' 3 "this changes cluster 'c'" member replace orders 2 3 --timeout 0.2
+for command in 'cluster rebalance' 'service deregister web one' 'token revoke --id x' 'key rotate'; do
+	read -ra words <<<"$command"
+	expect "so does $command" 1 'this changes' "${words[@]}" --api "unix:$work/none.sock" --timeout 0.2
+done
 expect 'what only looks does not' 0 "b  " --context lab log list --timeout 0.2
 "$quorate" context use far >/dev/null
 expect 'the daemon of a context in use' 1 'answers at http://127.0.0.1:9' events
