@@ -17,6 +17,9 @@ const struct ctl_usage_item ctl_takes_log[] = {
 	 ctl_read_log},
 	{0},
 };
+const struct ctl_usage_item ctl_takes_any_log[] = {
+	{NULL, 0, "[LOG[/PARTITION]]", NULL, CTL_AT(log), ctl_read_log}, {0}};
+
 const struct ctl_usage_item ctl_takes_partition[] = {
 	{"partition", 'p', "P", "one partition of the log: the same as LOG/P",
 	 CTL_AT(log.partition), ctl_usage_number},

@@ -60,6 +60,7 @@ struct ctl_arguments {
 /* ---- what several commands take ---- */
 
 extern const struct ctl_usage_item ctl_takes_log[];
+extern const struct ctl_usage_item ctl_takes_any_log[];	  /* it may be missing */
 extern const struct ctl_usage_item ctl_takes_partition[]; /* the log's, as an option */
 extern const struct ctl_usage_item ctl_takes_node[];
 extern const struct ctl_usage_item ctl_takes_file[];

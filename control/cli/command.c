@@ -168,17 +168,15 @@ static enum ctl_exit repeat(const struct ctl_verb *verb, struct ctl_arguments *a
 /* This can happen in the middle of the command's own request, so it uses another connection. */
 static void load_names(void *context)
 {
-	const struct ctl_api_request quietly = {.timeout =
-							ctl_options_timeout(context, 2 * QR_SECOND),
-						.quiet = true,
-						.mute = true};
 	struct ctl_options options = *(const struct ctl_options *)context;
-	json_t *answer = NULL;
+	json_t *answer;
 
+	if (options.chosen_by == NULL)
+		return;
 	options.daemons = NULL;
 	options.destroys = false;
-	if (options.chosen_by != NULL &&
-	    ctl_api_call(&options, &quietly, &answer, "/v1/names") == CTL_EXIT_OK)
+	answer = ctl_api_peek(&options, ctl_options_timeout(&options, 2 * QR_SECOND), "/v1/names");
+	if (answer != NULL)
 		ctl_names_keep(json_incref(json_object_get(answer, "names")));
 	json_decref(answer);
 	ctl_api_close(options.daemons);

@@ -22,9 +22,8 @@ struct ctl_thing_kind;
 
 /** What a command takes, and what it does. */
 struct ctl_verb {
-	const char *doc; /* NULL: another program reads the line */
-	const struct ctl_usage_item
-		*object; /* its first words, which fill the action's path; or NULL */
+	const char *doc;		     /* NULL: another program reads the line */
+	const struct ctl_usage_item *object; /* the words that fill the action's path; or NULL */
 	const struct ctl_usage_item *items[CTL_USAGE_PARTS];		/* as in ctl_usage, */
 	void (*check)(void *arguments, const struct argp_state *state); /* and likewise */
 	enum ctl_exit (*run)(struct ctl_arguments *arguments);		/* NULL: ctl_request_run */
@@ -41,8 +40,8 @@ struct ctl_verb {
 	const struct ctl_action *action;
 	/** Add to the body what comes from a prompt or a file. */
 	enum ctl_exit (*prepare)(struct ctl_arguments *arguments);
-	const char
-		*question; /* asked on a terminal, after the answer to a dry run has been shown */
+	/** Asked on a terminal, after the answer to a dry run has been shown. */
+	const char *question;
 	/** Ask in the command's own way. Like `question`, it gives the command --yes. */
 	enum ctl_exit (*confirm)(const struct ctl_arguments *arguments);
 	/** Print the answer for a person. With -o json the answer is printed as it is. */

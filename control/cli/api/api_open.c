@@ -77,9 +77,7 @@ static json_t *daemons_in(const char *path, const char *ca)
 	return named;
 }
 
-/** @param ret_are_beside_nodes  the addresses follow from --endpoints. */
-static enum ctl_exit find_daemons(struct ctl_options *options, struct ctl_api *api,
-				  bool *ret_are_beside_nodes)
+static enum ctl_exit find_daemons(struct ctl_options *options, struct ctl_api *api)
 {
 	enum ctl_exit result = ctl_options_resolve(options);
 	const char *list = options->api != NULL ? options->api : secure_getenv("QUORATE_API");
@@ -87,7 +85,6 @@ static enum ctl_exit find_daemons(struct ctl_options *options, struct ctl_api *a
 	struct ctl_target target;
 	bool are_named;
 
-	*ret_are_beside_nodes = false;
 	if (result != CTL_EXIT_OK)
 		return result;
 	if (list != NULL && list[0] != '\0') {
@@ -106,7 +103,7 @@ static enum ctl_exit find_daemons(struct ctl_options *options, struct ctl_api *a
 	(void)snprintf(api->cluster, sizeof(api->cluster), "%s", target.cluster);
 	if (!are_named && options->target.endpoints != NULL) {
 		add_beside_nodes(api->addresses, &target, ca);
-		*ret_are_beside_nodes = true;
+		api->cli.are_beside_nodes = true;
 	} else if (!are_named) {
 		add_configured(api->addresses, target.config, ca);
 		(void)snprintf(api->source, sizeof(api->source), "%s", target.config->source);
@@ -282,7 +279,7 @@ enum ctl_exit ctl_api_open(struct ctl_options *options)
 	if (options->daemons != NULL)
 		return CTL_EXIT_OK;
 	api = create();
-	result = find_daemons(options, api, &api->cli.are_beside_nodes);
+	result = find_daemons(options, api);
 	if (result == CTL_EXIT_OK &&
 	    dp_credentials_set(&identity.credentials, "ca", ctl_options_ca(options)) != QR_OK) {
 		ctl_complain("the name of the file in --ca has a control character: rename it");
@@ -321,8 +318,7 @@ void ctl_api_close(struct ctl_api *api)
 enum ctl_exit ctl_api_find_credentials(struct ctl_options *options, char **ret_path)
 {
 	struct ctl_api *api = create();
-	bool unused;
-	enum ctl_exit result = find_daemons(options, api, &unused);
+	enum ctl_exit result = find_daemons(options, api);
 
 	*ret_path = result == CTL_EXIT_OK ? find_file(api) : NULL;
 	ctl_api_close(api);

@@ -119,11 +119,8 @@ static const struct ctl_usage_item items[] = {
 	{0},
 };
 
-const struct ctl_verb ctl_link_list = {.doc = list_doc,
-				       .items = {list_items, ctl_takes_run_dir},
-				       .run = list,
-				       .lists = true,
-				       CTL_OWNS()};
+const struct ctl_verb ctl_link_list = {
+	.doc = list_doc, .items = {list_items, ctl_takes_run_dir}, .run = list, .lists = true};
 const struct ctl_verb ctl_link_up = {
 	.doc = up_doc, .items = {items, ctl_takes_run_dir}, .check = check, .run = set, CTL_OWNS()};
 const struct ctl_verb ctl_link_down = {.doc = down_doc,

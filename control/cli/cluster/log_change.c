@@ -24,9 +24,9 @@ static const char create_doc[] =
 	"  quorate log create orders --partitions 3 --nodes 1,2,3 --retention-age 7d\n"
 	"  quorate log create ledger --replicas 4 --engine paxos --commit-quorum 2";
 
-#define FIRST_WAIT_S 2		     /* the wait before an obstacle is reported */
-#define LED_TIMEOUT (60 * QR_SECOND) /* until all partitions have a leader */
-#define OPENING_TIME (5 * QR_SECOND) /* the wait for the other members, and for new rules */
+#define FIRST_WAIT_S 2		      /* the wait before an obstacle is reported */
+#define LED_TIMEOUT (60 * QR_SECOND)  /* until all partitions have a leader */
+#define RULES_TIMEOUT (5 * QR_SECOND) /* until new rules are in force */
 #define TELL_AGAIN (10 * QR_SECOND)
 #define LOOK_AGAIN (QR_SECOND / 2)
 
@@ -72,7 +72,7 @@ static bool is_pending(const json_t *log)
 /* Look until the new rules are in force, for a while. The newest answer replaces `log`. */
 static void wait_for_rules(const struct ctl_arguments *arguments, json_t **log)
 {
-	qr_ns end = ctl_clock_now() + OPENING_TIME;
+	qr_ns end = ctl_clock_now() + RULES_TIMEOUT;
 	json_t *newer;
 
 	if (!sets_rules(arguments) || arguments->dry_run)
@@ -228,7 +228,7 @@ static enum ctl_exit wait_until_led(const struct ctl_arguments *arguments, qr_ns
 	while (result == CTL_EXIT_OK) {
 		char *obstacle = obstacle_of(*log);
 		qr_ns patience = obstacle != NULL			    ? timeout
-				 : find_health(*log, "degraded", &degraded) ? OPENING_TIME
+				 : find_health(*log, "degraded", &degraded) ? CTL_API_OPENING_TIME
 									    : 0;
 
 		/* Report the obstacle at once, when it changes, and now and then. */

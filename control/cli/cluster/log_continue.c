@@ -242,13 +242,9 @@ static void check(void *fields, const struct argp_state *state)
 		ctl_usage_refuse(state, "there is no terminal to confirm the loss: add --yes");
 }
 
-static const struct ctl_usage_item any_log[] = {
-	{NULL, 0, "[LOG[/PARTITION]]", NULL, CTL_AT(log), ctl_read_log},
-	{0},
-};
-
-const struct ctl_verb ctl_log_continue = {.doc = doc,
-					  .items = {any_log, ctl_takes_dry_run, ctl_takes_yes},
-					  .check = check,
-					  .run = run,
-					  .destroys = true};
+const struct ctl_verb ctl_log_continue = {
+	.doc = doc,
+	.items = {ctl_takes_any_log, ctl_takes_dry_run, ctl_takes_yes},
+	.check = check,
+	.run = run,
+	.destroys = true};

@@ -15,7 +15,6 @@
 #define REQUEST_NS (150 * QR_SECOND)
 #define ARCHIVE_WAIT_NS (600 * QR_SECOND)
 #define LEADERS_NS (30 * QR_SECOND)
-#define OPENING_NS (5 * QR_SECOND) /* for the last replica */
 #define LOOK_AGAIN_MS 100
 
 static const char doc[] =
@@ -114,7 +113,8 @@ static void await_leaders(const struct ctl_arguments *arguments)
 		is_down = has_health(log, "down");
 		waits = is_down || has_health(log, "degraded");
 		json_decref(log);
-	} while (waits && ctl_clock_now() - begun_ns < (is_down ? LEADERS_NS : OPENING_NS) &&
+	} while (waits &&
+		 ctl_clock_now() - begun_ns < (is_down ? LEADERS_NS : CTL_API_OPENING_TIME) &&
 		 !ctl_interrupt_is_wanted() && poll(NULL, 0, LOOK_AGAIN_MS) == 0);
 	if (is_down)
 		ctl_complain("the log has no leader yet: see 'quorate log describe %s'", name);

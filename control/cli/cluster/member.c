@@ -208,8 +208,6 @@ static const struct ctl_usage_item kept_up[] = {
 };
 static const struct ctl_usage_item nodes[] = {
 	{NULL, 0, "NODE...", NULL, CTL_AT_OWN(change), read_nodes}, {0}};
-static const struct ctl_usage_item any_log[] = {
-	{NULL, 0, "[LOG[/PARTITION]]", NULL, CTL_AT(log), ctl_read_log}, {0}};
 static const struct ctl_usage_item learner[] = {
 	{"learner", 0, NULL, "it stays a learner", CTL_AT_OWN(change.learner), NULL}, {0}};
 static const struct ctl_usage_item old_and_new[] = {
@@ -223,7 +221,7 @@ static const struct ctl_usage_item leader[] = {
 #define CHANGE ctl_takes_partition, ctl_takes_log, ctl_takes_yes, ctl_takes_no_wait
 
 const struct ctl_verb ctl_member_list = {.doc = list_doc,
-					 .items = {ctl_takes_partition, any_log},
+					 .items = {ctl_takes_partition, ctl_takes_any_log},
 					 .run = list,
 					 .lists = true,
 					 .watches = true};

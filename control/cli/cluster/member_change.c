@@ -62,7 +62,6 @@ static void tell(void *context, const struct ctl_member_work *work, bool failed,
 {
 	const struct command *command = context;
 	char *line;
-	char *shown;
 
 	if (work == NULL) {
 		ctl_complain("%s", text);
@@ -74,10 +73,8 @@ static void tell(void *context, const struct ctl_member_work *work, bool failed,
 			(void)fflush(command->progress.stream);
 		}
 		line = ctl_names_expand(ctl_heap_print("%s: %s", work->name, text));
-		shown = ctl_plain_for(stdout, line);
-		printf("%s\n", shown);
+		ctl_rows_say("%s", line);
 		(void)fflush(stdout);
-		free(shown);
 		free(line);
 	}
 }

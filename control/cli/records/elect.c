@@ -22,7 +22,7 @@
 #define RESIGN_MS 2000 /* then the lease expires by itself */
 
 struct own_arguments {
-	qr_ns lease; /* 0: the default */
+	qr_ns lease;
 };
 
 static const char doc[] =
@@ -156,10 +156,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 
 static void check(void *fields, const struct argp_state *state)
 {
-	struct ctl_arguments *arguments = fields;
+	const struct ctl_arguments *arguments = fields;
 
-	if (arguments->own->lease == 0)
-		arguments->own->lease = LEASE_NS;
 	if (arguments->own->lease < LEASE_MIN_NS || arguments->own->lease > LEASE_MAX_NS)
 		ctl_usage_refuse(state, "--lease is out of range: give 50ms to 10m");
 	if (arguments->command == NULL) {
@@ -176,5 +174,8 @@ static const struct ctl_usage_item items[] = {
 	{0},
 };
 
-const struct ctl_verb ctl_elect = {
-	.doc = doc, .items = {ctl_takes_log, items}, .check = check, .run = run, CTL_OWNS()};
+const struct ctl_verb ctl_elect = {.doc = doc,
+				   .items = {ctl_takes_log, items},
+				   .check = check,
+				   .run = run,
+				   CTL_OWNS(.lease = LEASE_NS)};

@@ -28,7 +28,7 @@
 #define NOTHING "; nothing was committed"
 
 struct own_arguments {
-	qr_ns max_open; /* 0: the default */
+	qr_ns max_open;
 };
 
 static const char doc[] =
@@ -215,9 +215,7 @@ static enum ctl_exit transact(struct running *running, const struct ctl_argument
 {
 	const struct ctl_connection *connection = &running->connection;
 	enum ctl_exit result;
-	int error = ctl_transactions_open(connection->client,
-					  arguments->own->max_open != 0 ? arguments->own->max_open
-									: OPEN_NS,
+	int error = ctl_transactions_open(connection->client, arguments->own->max_open,
 					  &running->transactor);
 
 	if (error == QUORATE_OK)
@@ -270,8 +268,7 @@ static void check(void *fields, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = fields;
 
-	if (arguments->own->max_open > OPEN_MAX_NS ||
-	    (arguments->own->max_open != 0 && arguments->own->max_open < QR_MS))
+	if (arguments->own->max_open > OPEN_MAX_NS || arguments->own->max_open < QR_MS)
 		ctl_usage_refuse(state, "--max-open is out of range: give 1ms to 15m");
 }
 
@@ -287,4 +284,4 @@ const struct ctl_verb ctl_transaction_run = {.doc = doc,
 					     .check = check,
 					     .run = run,
 					     .lists = true,
-					     CTL_OWNS()};
+					     CTL_OWNS(.max_open = OPEN_NS)};

@@ -68,19 +68,16 @@ static json_t *probe_gateways(const struct ctl_options *options, struct ctl_find
 static json_t *ask_archive(struct ctl_options *options, struct ctl_findings *problems,
 			   struct ctl_findings *warnings)
 {
-	const struct ctl_api_request quietly = {
-		.timeout = 2000000000u, .quiet = true, .mute = true};
 	bool is_used = false;
-	json_t *status = NULL;
 	const json_t *texts;
+	json_t *status;
 
 	for (uint32_t m = 0; m < options->cluster->member_count; m++)
 		is_used |= options->cluster->members[m].health.uses_archive;
-	if (is_used && ctl_api_call(options, &quietly, &status, "/v1/archive") != CTL_EXIT_OK) {
+	status = is_used ? ctl_api_peek(options, 2 * QR_SECOND, "/v1/archive") : NULL;
+	if (is_used && status == NULL) {
 		ctl_findings_add(warnings, "ARCHIVE UNKNOWN: no control daemon reports on it; run "
 					   "'quorate archive status'");
-		json_decref(status);
-		return NULL;
 	}
 	texts = json_object_get(status, "problems");
 	for (size_t i = 0; json_is_string(json_array_get(texts, i)); i++) {

@@ -26,7 +26,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define OPENING_TIME (5 * QR_SECOND) /* a control daemon looks each second */
 #define LOOK_NS (QR_SECOND / 10)
 #define REPLICAS 3 /* unless told */
 
@@ -338,7 +337,7 @@ static void await_next_look(void)
  */
 static bool answer_led(const struct ctl_http_call *call, const struct log_request *request)
 {
-	qr_ns opening = request->starts_degraded ? 0 : OPENING_TIME;
+	qr_ns opening = request->starts_degraded ? 0 : CTL_API_OPENING_TIME;
 	qr_ns wait = preferred_wait(call);
 	qr_ns begun = ctl_clock_now();
 	json_t *log = NULL;

@@ -12,6 +12,9 @@
 /** What `nodes` has to be. */
 #define CTL_API_TYPED_NODES "a list of nodes, such as [1, 2, 3] or \"1-3\""
 
+/** How long a daemon or a command waits for the remaining members of a log that has leaders. */
+#define CTL_API_OPENING_TIME (5 * QR_SECOND) /* a control daemon looks each second */
+
 struct ctl_node_request {
 	struct ctl_address host;
 	struct ctl_address control;
