@@ -107,9 +107,6 @@ enum ctl_exit ctl_api_read(struct ctl_options *options, const struct ctl_api_sub
  */
 enum ctl_exit ctl_api_follow(struct ctl_options *options, const struct ctl_api_subscription *feed);
 
-/** What a daemon said, with the command in place of a route that it names; to free. */
-char *ctl_api_as_commands(const char *text);
-
 #define CTL_API_NAME_MAX 260 /* bytes of the longest name: the id of an instance */
 
 /** A name as a part of a path or a query. One that is too long stays so. */

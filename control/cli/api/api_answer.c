@@ -39,38 +39,7 @@ static const char *text_of(const json_t *object, const char *key)
 	return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
-/* A route is a name, so this does not depend on the words around it. */
-char *ctl_api_as_commands(const char *text)
-{
-	static const struct {
-		const char *route;
-		const char *command;
-	} all[] = {
-		{"GET /v1/logs/LOG/members", "'quorate member list LOG'"},
-		{"GET /v1/logs", "'quorate log list'"},
-		{"GET /v1/services", "'quorate service list'"},
-		{"GET /v1/users", "'quorate user list'"},
-		{"GET /v1/clients", "'quorate client list'"},
-		{"GET /v1/roles", "'quorate role list'"},
-		{"GET /v1/issuers", "'quorate issuer list'"},
-		{"GET /v1/whoami", "'quorate whoami'"},
-		{"GET /v1/nodes", "'quorate node list'"},
-		{"GET /v1/groups", "'quorate group list'"},
-		{"GET /v1/operations", "'quorate operation list'"},
-	};
-
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
-		const char *at = strstr(text, all[i].route);
-
-		if (at != NULL && at[strlen(all[i].route)] != '/') {
-			return ctl_heap_print("%.*s%s%s", (int)(at - text), text, all[i].command,
-					      at + strlen(all[i].route));
-		}
-	}
-	return ctl_heap_print("%s", text);
-}
-
-/* The next step. Some problems advise a header, which no command can be given. */
+/* The next step. Some problems advise a header or a route, which no command can be given. */
 static const char *next_of(const json_t *document)
 {
 	const char *slash = strrchr(ctl_json_word(document, "type"), '/');
@@ -78,6 +47,8 @@ static const char *next_of(const json_t *document)
 
 	if (strcmp(code, "undecided") == 0)
 		return "'quorate events' shows it once it is, and 'quorate status' what is wrong";
+	if (strcmp(code, "no-such-operation") == 0)
+		return "'quorate operation list' shows the known ones";
 	if (strcmp(code, "instance-timeout") == 0) {
 		return "the instance may have carried the request out; repeat it only if that is "
 		       "safe. --timeout allows more time";
@@ -121,13 +92,7 @@ static void complain(const struct ctl_api *api, const struct dp_daemons_result *
 		ctl_complain("the node on this machine issues no ticket: check that it is running, "
 			     "or use credentials");
 	} else if (detail != NULL) {
-		char *said = ctl_heap_print("%s%s%s", detail, next != NULL ? ": " : "",
-					    next != NULL ? next : "");
-		char *text = ctl_api_as_commands(said);
-
-		ctl_complain("%s", text);
-		free(text);
-		free(said);
+		ctl_complain("%s%s%s", detail, next != NULL ? ": " : "", next != NULL ? next : "");
 	} else if (status != 0) {
 		ctl_complain("%s answered with HTTP status %d, and not as a control daemon does: "
 			     "check --api, and any proxy in between",

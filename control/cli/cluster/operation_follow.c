@@ -108,18 +108,16 @@ static enum ctl_exit judge(const json_t *operation)
 {
 	const char *state = ctl_json_word(operation, "state");
 	bool partial = strcmp(state, "partial") == 0;
-	char *text;
+	const char *text = ctl_json_word(operation, "text");
 
 	if (strcmp(state, "done") == 0)
 		return CTL_EXIT_OK;
-	text = ctl_api_as_commands(ctl_json_word(operation, "text"));
 	if (partial) {
 		ctl_complain("%s", text);
 	} else {
 		ctl_complain("operation %lld %s: %s", (long long)ctl_json_number(operation, "id"),
 			     state[0] != '\0' ? state : "is not known", text);
 	}
-	free(text);
 	return partial ? CTL_EXIT_UNHEALTHY : CTL_EXIT_FAILED;
 }
 
@@ -168,7 +166,7 @@ enum ctl_exit ctl_operation_follow(json_t *operation, const struct ctl_arguments
 		       id, id);
 	} else if (!options->json && result == CTL_EXIT_OK) {
 		char *text =
-			ctl_names_expand(ctl_api_as_commands(ctl_json_word(operation, "text")));
+			ctl_names_expand(ctl_heap_print("%s", ctl_json_word(operation, "text")));
 
 		ctl_rows_say("%s%s", strstr(text, CTL_LABEL_DONE) != NULL ? "" : CTL_LABEL_DONE,
 			     text);

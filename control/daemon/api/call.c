@@ -38,7 +38,7 @@ bool ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char 
 
 bool ctl_api_no_log(struct ctl_http_answer *answer, const char *name)
 {
-	return ctl_http_problem(answer, 404, "no-such-log", "GET /v1/logs lists the logs",
+	return ctl_http_problem(answer, 404, "no-such-log", "'quorate log list' shows the logs",
 				"there is no log '%.64s'", name);
 }
 

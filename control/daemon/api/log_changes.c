@@ -93,8 +93,9 @@ static bool are_known(const struct ctl_http_call *call, qr_nodes named)
 	}
 	if (named == 0)
 		return true;
-	return ctl_http_problem(call->answer, 400, "bad-argument", "GET /v1/nodes lists the nodes",
-				"there is no node %s", ctl_units_nodes(named).text);
+	return ctl_http_problem(call->answer, 400, "bad-argument",
+				"'quorate node list' shows the nodes", "there is no node %s",
+				ctl_units_nodes(named).text);
 }
 
 /* Whether a new log can have this name. The state takes more than this, since there are older ones.

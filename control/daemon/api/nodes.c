@@ -87,7 +87,7 @@ qr_node ctl_api_path_node(const struct ctl_http_call *call)
 		return 0;
 	if (number <= QR_NODE_MAX && ctl_api_has_node(call, (qr_node)number))
 		return (qr_node)number;
-	ctl_http_problem(call->answer, 404, "no-such-node", "GET /v1/nodes lists the nodes",
+	ctl_http_problem(call->answer, 404, "no-such-node", "'quorate node list' shows the nodes",
 			 "there is no node %llu", (unsigned long long)number);
 	return 0;
 }

@@ -111,7 +111,7 @@ static json_t *find(const struct ctl_http_call *call, uint64_t id, bool *ret_run
 static void no_operation(struct ctl_http_answer *answer, uint64_t id)
 {
 	ctl_http_problem(
-		answer, 404, "no-such-operation", "GET /v1/operations lists the known ones",
+		answer, 404, "no-such-operation", "'quorate operation list' shows the known ones",
 		"there is no operation %llu, or it ended long ago", (unsigned long long)id);
 }
 

@@ -157,7 +157,7 @@ void ctl_api_get_group(const struct ctl_http_call *call)
 	ctl_watch_release(call->daemon->watch, picture);
 	if (call->answer->json == NULL) {
 		ctl_http_problem(call->answer, 404, "no-such-group",
-				 "GET /v1/groups lists the groups", "there is no group %llu",
+				 "'quorate group list' shows the groups", "there is no group %llu",
 				 (unsigned long long)number);
 	}
 }

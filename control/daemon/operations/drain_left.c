@@ -178,7 +178,7 @@ static char *obstacle(const struct ctl_drain *drain, struct ctl_round *round,
 	}
 	return ctl_heap_print("node %u could take it, and %s", place.away,
 			      qr_nodes_has(view->present, place.away)
-				      ? "its replica is unhealthy: GET /v1/groups says more"
+				      ? "its replica is unhealthy: 'quorate group list' says more"
 				      : "does not answer: start it");
 }
 
@@ -189,10 +189,9 @@ static char *wait_text(const struct ctl_drain *drain, struct ctl_round *round,
 	bool busy = ctl_round_has_group(round, view->group) &&
 		    ctl_member_view_is_certain(round->picture->cluster, view) &&
 		    ctl_drain_find_place(drain, round, view).busy;
-	char *why =
-		busy ? ctl_heap_print(
-			       "another operation changes its members: GET /v1/operations shows it")
-		     : obstacle(drain, round, view);
+	char *why = busy ? ctl_heap_print("another operation changes its members: 'quorate "
+					  "operation list' shows it")
+			 : obstacle(drain, round, view);
 	char *text = ctl_heap_print(
 		"partitions; %s has to wait: %s",
 		ctl_health_group_name(round->picture->cluster, view->group).text, why);
@@ -222,7 +221,7 @@ void ctl_drain_tell_wait(struct ctl_drain *drain, struct ctl_round *round)
 	} else if (ctl_drain_is_joining(drain, round)) {
 		ctl_heap_set(&drain->text,
 			     "partitions; waiting for another operation, which adds node %u to a "
-			     "log: GET /v1/operations shows it",
+			     "log: 'quorate operation list' shows it",
 			     drain->node);
 	} else {
 		ctl_heap_set(&drain->text,

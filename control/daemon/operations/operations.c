@@ -227,7 +227,7 @@ static void end_old(const struct ctl_round *round, struct running *one)
 	char *text = ctl_heap_print(
 		"it has reported no progress for a long time: the control log may have been "
 		"restored from an older backup, so the operation is abandoned; %s%scheck the "
-		"current state (GET /v1/nodes), and try again if it is still wanted",
+		"current state with 'quorate node list', and try again if it is still wanted",
 		lack != NULL ? lack : "", lack != NULL ? "; " : "");
 
 	end(round, one, "failed", text);
@@ -239,7 +239,7 @@ static void end_cancelled(const struct ctl_round *round, struct running *one)
 {
 	char *lack = ctl_task_lack(&one->task, round);
 	char *text = ctl_heap_print(
-		"stopped on request; what was done stays%s%s: GET /v1/logs/LOG/members shows it",
+		"stopped on request; what was done stays%s%s: 'quorate member list LOG' shows it",
 		lack != NULL ? "; " : "", lack != NULL ? lack : "");
 
 	end(round, one, "cancelled", text);
@@ -270,13 +270,13 @@ static bool cancel(const struct ctl_round *round, struct running *one)
 	if (quiet && one->kind == CTL_OPERATION_DRAIN) {
 		end(round, one, "cancelled",
 		    "stopped on request; what was done stays: drain the node again to continue, or "
-		    "resume it; GET /v1/logs/LOG/members shows each node's role");
+		    "resume it; 'quorate member list LOG' shows each node's role");
 	} else if (quiet) {
 		end_cancelled(round, one);
 	} else if (round->now - one->cancel_since >= CTL_STALL_TIMEOUT) {
 		end(round, one, "cancelled",
 		    "stopped on request; a change of members that was under way may still happen: "
-		    "GET /v1/logs/LOG/members shows it");
+		    "'quorate member list LOG' shows it");
 	}
 	return true;
 }

@@ -292,8 +292,8 @@ enum ctl_task_state ctl_task_advance(struct ctl_task *task, struct ctl_round *ro
 	if (first)
 		prepare(task, round);
 	if (!is_there(task, round)) {
-		return fail(task, ctl_heap_print("there is no such log or partition any more: GET "
-						 "/v1/logs lists them"));
+		return fail(task, ctl_heap_print("there is no such log or partition any more: "
+						 "'quorate log list' shows them"));
 	}
 	if (first && replaces && is_new(task, round))
 		why = mistake(task);

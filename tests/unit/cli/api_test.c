@@ -125,24 +125,6 @@ static void a_refusal_is_told_with_its_next_step(void **state)
 }
 
 /* A daemon that took a change and was lost may have made it: the next one knows by the key. */
-static void routes_are_told_as_commands(void **state)
-{
-	static const char *const pairs[][2] = {
-		{"see which: GET /v1/nodes", "see which: 'quorate node list'"},
-		{"GET /v1/logs names them", "'quorate log list' names them"},
-		{"GET /v1/logs/LOG/members shows it", "'quorate member list LOG' shows it"},
-		{"nothing of the kind", "nothing of the kind"},
-	};
-
-	(void)state;
-	for (size_t i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++) {
-		char *text = ctl_api_as_commands(pairs[i][0]);
-
-		assert_string_equal(text, pairs[i][1]);
-		free(text);
-	}
-}
-
 static void a_change_goes_on_elsewhere_with_the_same_key(void **state)
 {
 	static const char *const lost[] = {"", NULL};
@@ -560,7 +542,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(an_answer_is_json),
 		TEST(a_refusal_is_told_with_its_next_step),
-		TEST(routes_are_told_as_commands),
 		TEST(a_change_goes_on_elsewhere_with_the_same_key),
 		TEST(two_changes_have_two_keys),
 		TEST(who_cannot_answer_now_is_asked_again),

@@ -42,8 +42,9 @@ static void explain_pick(const struct ctl_trip *trip, struct ctl_http_answer *an
 			"that its registry is current",
 			service);
 	} else if (trip->pick == CTL_PICK_NO_SERVICE) {
-		ctl_http_problem(answer, 404, "no-such-service", "GET /v1/services lists them",
-				 "there is no service '%s'", service);
+		ctl_http_problem(answer, 404, "no-such-service",
+				 "'quorate service list' shows them", "there is no service '%s'",
+				 service);
 		return;
 	} else if (trip->pick == CTL_PICK_NO_INSTANCE) {
 		ctl_http_problem(answer, 503, "no-instance", "start an instance and register it",

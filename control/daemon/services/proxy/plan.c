@@ -53,7 +53,7 @@ static bool check(const struct ctl_http_call *call, const struct ctl_plan_source
 
 	if (!ctl_service_check_name(source->service, &refusal)) {
 		ctl_http_problem(call->answer, 400, refusal.problem,
-				 "GET /v1/services lists the names", "%s", refusal.detail);
+				 "'quorate service list' shows the names", "%s", refusal.detail);
 	} else if (problem != NULL) {
 		ctl_http_problem(
 			call->answer, 400, "path-malformed",

@@ -31,8 +31,9 @@ void ctl_services_no_instance(struct ctl_http_answer *answer, const char *servic
 
 void ctl_services_no_service(struct ctl_http_answer *answer, const char *service)
 {
-	ctl_http_problem(answer, 404, "no-such-service", "GET /v1/services lists the services",
-			 "there is no service '%s'", service);
+	ctl_http_problem(answer, 404, "no-such-service",
+			 "'quorate service list' shows the services", "there is no service '%s'",
+			 service);
 }
 
 bool ctl_services_check_names(const char *service, const char *id, struct ctl_http_answer *answer)
