@@ -204,7 +204,7 @@ QR_MUST_USE enum qr_error dp_config_finish(struct dp_config *config,
 /** All steps for a client: the defaults, the file, the environment, and dp_config_finish. */
 QR_MUST_USE enum qr_error dp_config_open(struct dp_config *config, const char *path,
 					 struct dp_config_problem *ret_problem);
-/** Whether a log can be as it is described, beside what is configured: what _finish checks. */
+/** What _finish checks of a log. The problem does not name the log, here and in the next call. */
 QR_MUST_USE enum qr_error dp_config_check_log(const struct dp_config *config,
 					      const struct dp_log_config *log,
 					      struct dp_config_problem *ret_problem);

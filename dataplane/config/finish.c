@@ -400,19 +400,17 @@ static enum qr_error check_retention(const struct dp_log_config *log,
 
 	if (log->settings.compaction != QR_COMPACTION_OFF &&
 	    log->settings.durability == WIRE_DURABLE_MEMORY) {
-		return dp_config_complain(problem,
-					  "[log %s] compaction conflicts with durability = memory: "
-					  "remove one of them",
-					  log->name);
+		return dp_config_complain(problem, "compaction conflicts with durability = memory: "
+						   "remove one of them");
 	}
 	if (bytes == 0 && log->settings.retention_age_ms == 0)
 		return QR_OK;
 	if (log->settings.durability == WIRE_DURABLE_MEMORY) {
 		return dp_config_complain(
 			problem,
-			"[log %s] %s conflicts with durability = memory, which takes no snapshots "
+			"%s conflicts with durability = memory, which takes no snapshots "
 			"that the log could begin at: remove it, or use durability = quorum",
-			log->name, bytes != 0 ? "retention_bytes" : "retention_age");
+			bytes != 0 ? "retention_bytes" : "retention_age");
 	}
 	return QR_OK;
 }
@@ -427,26 +425,23 @@ enum qr_error dp_config_check_rules(const struct dp_log_config *log, unsigned vo
 
 	if (log->name[0] == '_' && (quorum != 0 || given.engine != QR_ENGINE_RAFT)) {
 		return dp_config_complain(
-			problem,
-			"[log %s] the cluster's own logs always use Raft with majorities: set "
-			"engine and commit_quorum for other logs only",
-			log->name);
+			problem, "the cluster's own logs always use Raft with majorities: set "
+				 "engine and commit_quorum for other logs only");
 	}
 	if (quorum == 1) {
 		return dp_config_complain(
 			problem,
-			"[log %s] commit_quorum = 1 would lose acknowledged records with one disk, "
+			"commit_quorum = 1 would lose acknowledged records with one disk, "
 			"and elections would need every replica: use 2 or more, or 0 for a "
-			"majority",
-			log->name);
+			"majority");
 	}
 	if (quorum == 0 || quorum < voters)
 		return QR_OK;
 	return dp_config_complain(
 		problem,
-		"[log %s] commit_quorum = %llu with %u %s would let one failed node stop the log, "
+		"commit_quorum = %llu with %u %s would let one failed node stop the log, "
 		"and any change of this setting: use %s0 for a majority",
-		log->name, quorum, voters, voters == 1 ? "replica" : "replicas",
+		quorum, voters, voters == 1 ? "replica" : "replicas",
 		voters > 2 ? "fewer than the replicas, or " : "");
 }
 
@@ -461,28 +456,23 @@ enum qr_error dp_config_check_log(const struct dp_config *config, const struct d
 
 		return dp_config_complain(
 			problem,
-			"[log %s] %s names node %u, which has no section: add it "
+			"%s names node %u, which has no section: add it "
 			"or remove the number",
-			log->name, qr_nodes_has(log->replicas, node) ? "replicas" : "standby",
-			node);
+			qr_nodes_has(log->replicas, node) ? "replicas" : "standby", node);
 	}
 	if (both != 0) {
 		return dp_config_complain(
-			problem,
-			"[log %s] names node %u as replica and on standby: choose one of the two",
-			log->name, qr_nodes_take(&both));
+			problem, "names node %u as replica and on standby: choose one of the two",
+			qr_nodes_take(&both));
 	}
 	if (log->replicas == 0) {
 		return dp_config_complain(
-			problem,
-			"[log %s] has no replicas, all nodes are on standby: "
-			"name those that hold it from the beginning with replicas",
-			log->name);
+			problem, "has no replicas, all nodes are on standby: "
+				 "name those that hold it from the beginning with replicas");
 	}
 	if (qr_nodes_count(log->replicas) > VOTERS_MAX) {
-		return dp_config_complain(problem,
-					  "[log %s] has %u replicas: name at most %u with replicas",
-					  log->name, qr_nodes_count(log->replicas), VOTERS_MAX);
+		return dp_config_complain(problem, "has %u replicas: name at most %u with replicas",
+					  qr_nodes_count(log->replicas), VOTERS_MAX);
 	}
 	/* A log may have lost voters since its quorum was set. Consensus then lowers the quorum. */
 	if (dp_config_check_rules(log, VOTERS_MAX, problem) != QR_OK)
@@ -493,6 +483,7 @@ enum qr_error dp_config_check_log(const struct dp_config *config, const struct d
 static enum qr_error check_logs(const struct dp_config *config, struct dp_config_problem *problem)
 {
 	uint64_t groups = config->control.partitions + (uint64_t)config->spare * config->cores;
+	struct dp_config_problem why;
 
 	if (config->log_count == 0 && config->control_nodes == 0) {
 		return dp_config_complain(problem,
@@ -501,9 +492,9 @@ static enum qr_error check_logs(const struct dp_config *config, struct dp_config
 	for (uint32_t i = 0; i < config->log_count; i++) {
 		const struct dp_log_config *log = &config->logs[i];
 
-		if (dp_config_check_log(config, log, problem) != QR_OK ||
-		    dp_config_check_rules(log, qr_nodes_count(log->replicas), problem) != QR_OK)
-			return QR_CONFIG;
+		if (dp_config_check_log(config, log, &why) != QR_OK ||
+		    dp_config_check_rules(log, qr_nodes_count(log->replicas), &why) != QR_OK)
+			return dp_config_complain(problem, "[log %s] %s", log->name, why.text);
 		groups += log->partitions;
 	}
 	if (groups > QR_PARTITIONS_MAX) {

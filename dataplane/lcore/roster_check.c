@@ -87,7 +87,7 @@ enum qr_error dp_roster_check_log(const struct dp_config *config,
 	}
 	memcpy(section.name, log->name, sizeof(section.name));
 	if (dp_config_check_log(config, &section, &why) != QR_OK)
-		return dp_refuse(problem, QR_CONFIG, "%s", why.text);
+		return dp_refuse(problem, QR_CONFIG, "[log %s] %s", log->name, why.text);
 	return QR_OK;
 }
 

@@ -59,7 +59,6 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 		.replicas = qr_nodes_of(config->nodes[0].node),
 		.settings = *settings,
 	};
-	const char *cause = problem.text;
 
 	if (wire_is_gateways_log(log) &&
 	    (settings->compaction != QR_COMPACTION_OFF || settings->retention_age_ms != 0 ||
@@ -77,9 +76,7 @@ static bool are_valid_settings(const struct ctl_http_call *call, const char *log
 	if (dp_config_check_log(config, &section, &problem) == QR_OK &&
 	    dp_config_check_rules(&section, voters, &problem) == QR_OK)
 		return true;
-	if (strstr(cause, "] ") != NULL) /* behind the section, which there is none of */
-		cause = strstr(cause, "] ") + 2;
-	return ctl_api_refuse(call->answer, 400, "bad-argument", cause);
+	return ctl_api_refuse(call->answer, 400, "bad-argument", problem.text);
 }
 
 /* Whether all nodes that were named are there. */
