@@ -49,6 +49,7 @@ struct ctl_archiver {
 	struct ctl_thread thread;
 	struct ctl_archive_progress progress;	    /* written under the thread's lock */
 	char unreadable[CTL_ARCHIVE_PROBLEM_BYTES]; /* likewise */
+	qr_group unreadable_group;		    /* likewise; 0: none */
 	_Atomic qr_ns unreadable_until_ns;
 };
 
@@ -491,22 +492,24 @@ struct ctl_archive_progress ctl_archiver_progress(struct ctl_archiver *archiver,
 }
 
 /** Log why offloaded records cannot be read. The status shows that for a while. */
-static void note_unreadable(struct ctl_archiver *archiver, const char *cause)
+static void note_unreadable(struct ctl_archiver *archiver, qr_group group, const char *cause)
 {
 	ctl_complain("cannot read from the archive: %s", cause);
 	(void)pthread_mutex_lock(&archiver->thread.lock);
 	qr_text_copy(archiver->unreadable, sizeof(archiver->unreadable), cause);
+	archiver->unreadable_group = group;
 	archiver->unreadable_until_ns = ctl_clock_now() + UNREADABLE_NS;
 	(void)pthread_mutex_unlock(&archiver->thread.lock);
 }
 
-char *ctl_archiver_unreadable(struct ctl_archiver *archiver)
+char *ctl_archiver_unreadable(struct ctl_archiver *archiver, qr_group *ret_group)
 {
 	char *failure = NULL;
 
 	(void)pthread_mutex_lock(&archiver->thread.lock);
 	if (ctl_clock_now() < archiver->unreadable_until_ns)
 		failure = ctl_heap_print("%s", archiver->unreadable);
+	*ret_group = archiver->unreadable_group;
 	(void)pthread_mutex_unlock(&archiver->thread.lock);
 	return failure;
 }

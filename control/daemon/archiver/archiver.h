@@ -28,7 +28,7 @@ void ctl_archiver_stop(struct ctl_archiver *archiver);
 struct ctl_archive_progress ctl_archiver_progress(struct ctl_archiver *archiver,
 						  const char *timeline);
 /** The failure of a recent recall, which the caller frees, or NULL. */
-char *ctl_archiver_unreadable(struct ctl_archiver *archiver);
+char *ctl_archiver_unreadable(struct ctl_archiver *archiver, qr_group *ret_group);
 /** A new random id. */
 struct ctl_text ctl_archive_draw_id(void);
 

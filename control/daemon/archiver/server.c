@@ -4,6 +4,8 @@
 #include "control/daemon/archiver/tool.h"
 #include "control/shared/base/json.h"
 
+#include <stdlib.h>
+
 #define RESTART_NS 1000000000u
 
 static bool is_wanted(void *context)
@@ -11,11 +13,15 @@ static bool is_wanted(void *context)
 	return !((struct ctl_archive_server *)context)->thread.is_stopping;
 }
 
+/* A failed read begins with "@GROUP ". */
 static void take_failure(void *context, const char *line)
 {
 	const struct ctl_archive_server *server = context;
+	char *cause = NULL;
+	qr_group group = line[0] == '@' ? (qr_group)strtoul(line + 1, &cause, 10) : 0;
 
-	server->on_failure(server->daemon->archiver, line);
+	server->on_failure(server->daemon->archiver, group,
+			   cause != NULL ? cause + (*cause == ' ') : line);
 }
 
 static void *run(void *context)

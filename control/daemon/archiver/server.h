@@ -8,7 +8,8 @@
 /** The owner zeroes this, and sets the first two fields. */
 struct ctl_archive_server {
 	const struct ctl_daemon *daemon;
-	void (*on_failure)(struct ctl_archiver *archiver, const char *cause); /* on `thread` */
+	/** Called on `thread`. `group` is 0 if the failure concerns no partition. */
+	void (*on_failure)(struct ctl_archiver *archiver, qr_group group, const char *cause);
 
 	json_t *order;
 	struct ctl_thread thread;

@@ -79,21 +79,17 @@ static json_t *explain_delay(const struct ctl_daemon *daemon, const struct ctl_a
 	return problem;
 }
 
-/** The failure names an object, whose folder gives the partition. */
 static void warn_of_recall(const struct ctl_daemon *daemon, const struct ctl_cluster *cluster,
 			   json_t *problems)
 {
-	char *failure = ctl_archiver_unreadable(daemon->archiver);
+	qr_group group;
+	char *failure = ctl_archiver_unreadable(daemon->archiver, &group);
 	struct ctl_group_name name = {""};
 
 	if (failure == NULL)
 		return;
-	for (const char *at = failure;
-	     name.text[0] == '\0' && (at = strstr(at, "logs/")) != NULL;) {
-		at += strlen("logs/");
-		if (strspn(at, "0123456789abcdef") == 2 * sizeof(qr_group))
-			name = ctl_health_group_name(cluster, (qr_group)strtoul(at, NULL, 16));
-	}
+	if (group != 0)
+		name = ctl_health_group_name(cluster, group);
 	(void)json_array_append_new(
 		problems,
 		json_sprintf("ARCHIVE UNREADABLE on node %u, a moment ago: %s%s%s", daemon->node,

@@ -31,14 +31,14 @@ void tool_cache_init(const struct archive_timeline *timeline)
 	source = timeline;
 }
 
-void tool_cache_complain(const struct store_problem *problem)
+void tool_cache_complain(qr_group group, const struct store_problem *problem)
 {
 	static _Atomic qr_ns quiet_until_ns;
 
 	if (dp_time_now() < quiet_until_ns)
 		return;
 	quiet_until_ns = dp_time_now() + COMPLAIN_NS;
-	(void)dprintf(STDOUT_FILENO, "%s\n", problem->text);
+	(void)dprintf(STDOUT_FILENO, "@%u %s\n", group, problem->text);
 }
 
 /* ---- under the lock ---- */
@@ -134,7 +134,7 @@ static void load(struct tool_cached *item)
 		error = archive_get_part(source, &key->object, &key->part, &item->bytes, &problem);
 	}
 	if (error != QR_OK)
-		tool_cache_complain(&problem);
+		tool_cache_complain(key->object.group, &problem);
 	(void)pthread_mutex_lock(&lock);
 	if (tool_is_damage(error))
 		forget_index(key->object.group);

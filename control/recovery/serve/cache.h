@@ -39,7 +39,7 @@ void tool_cache_release(struct tool_cached *item);
 bool tool_cache_prefetch(const struct tool_cache_key *key, uint32_t ahead);
 /** Search the cached listings for the volume with an entry. */
 bool tool_cache_find_volume(const struct store_recall *wanted, struct archive_object *ret_volume);
-/** Print a failure for the daemon, unless another one was printed lately. */
-void tool_cache_complain(const struct store_problem *problem);
+/** Print "@GROUP PROBLEM" for the daemon, unless another failure was printed lately. */
+void tool_cache_complain(qr_group group, const struct store_problem *problem);
 
 #endif

@@ -52,7 +52,7 @@ static void complain_of_gap(qr_group group, qr_offset sequel)
 	(void)store_problem_set(&problem, QR_NOT_FOUND,
 				"logs/%08x lacks a volume, and %s run 'quorate archive verify'",
 				group, advice);
-	tool_cache_complain(&problem);
+	tool_cache_complain(group, &problem);
 }
 
 static bool find_volume(const struct store_recall *wanted, struct archive_object *ret_volume)
