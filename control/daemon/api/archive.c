@@ -29,8 +29,8 @@ static bool check_url(const struct ctl_http_call *call, const char *url)
 {
 	if (url[0] != '\0' && strlen(url) < CTL_ARCHIVE_URL_BYTES && ctl_json_is_clean(url))
 		return true;
-	return ctl_api_refuse(call->answer, 400, "bad-argument",
-			      "the URL is empty, too long, or has control characters: correct it");
+	return ctl_http_problem(call->answer, 400, "bad-argument", "correct it",
+				"the URL is empty, too long, or has control characters");
 }
 
 static bool seal_key(const struct ctl_http_call *call, const char *key, json_t *args)
@@ -40,8 +40,9 @@ static bool seal_key(const struct ctl_http_call *call, const char *key, json_t *
 
 	if (strlen(key) != KEY_DIGITS ||
 	    seal_keyring_read(seal_text(key), &ring, &(uint32_t){0}) != QR_OK) {
-		return ctl_api_refuse(call->answer, 400, "bad-argument",
-				      "'key' is not an archive key: give 64 hexadecimal digits");
+		return ctl_http_problem(call->answer, 400, "bad-argument",
+					"give 64 hexadecimal digits",
+					"'key' is not an archive key");
 	}
 	sealed = ctl_gate_seal(call->daemon->gate, CTL_ARCHIVE_KEY_PURPOSE, key);
 	ctl_json_set(args, "key", json_string(sealed != NULL ? sealed : ""));

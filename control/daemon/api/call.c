@@ -5,6 +5,7 @@
 
 #include "control/daemon/gate/gate.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/labels.h"
 #include "control/shared/base/units.h"
 #include "control/shared/token/secret.h"
 
@@ -19,21 +20,15 @@
 bool ctl_api_refuse(struct ctl_http_answer *answer, unsigned status, const char *code,
 		    const char *text)
 {
-	char *cause = ctl_heap_print("%s", text);
-	char *next = NULL;
+	const char *next = "correct the request; /openapi.json describes it";
+	size_t cause_bytes = strlen(text);
 
-	/* The last one: a cause may quote what has one itself. */
-	for (char *at = strstr(cause, ": "); at != NULL; at = strstr(at + 2, ": "))
-		next = at;
-	if (next != NULL) {
-		*next = '\0';
-		next += 2;
+	/* The last label counts: a cause may quote a text that has one itself. */
+	for (const char *at = text; (at = strstr(at, CTL_LABEL_NEXT)) != NULL; at = next) {
+		cause_bytes = (size_t)(at - text);
+		next = at + strlen(CTL_LABEL_NEXT);
 	}
-	ctl_http_problem(answer, status, code,
-			 next != NULL ? next : "correct the request; /openapi.json describes it",
-			 "%s", cause);
-	free(cause);
-	return false;
+	return ctl_http_problem(answer, status, code, next, "%.*s", (int)cause_bytes, text);
 }
 
 bool ctl_api_no_log(struct ctl_http_answer *answer, const char *name)

@@ -95,8 +95,8 @@ void ctl_api_elect(const struct ctl_http_call *call)
 	if (!ctl_api_body(call, &ctl_api_election, NULL) || !ctl_api_catch_up(call))
 		return;
 	if (chosen != NULL && !json_is_array(chosen)) {
-		ctl_api_refuse(call->answer, 400, "bad-argument",
-			       "'groups' has to be a list: correct it");
+		ctl_http_problem(call->answer, 400, "bad-argument", "correct it",
+				 "'groups' has to be a list");
 		return;
 	}
 	groups = plan(call, chosen);

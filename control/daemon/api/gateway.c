@@ -81,7 +81,9 @@ static void post_report(const struct ctl_http_call *call)
 	if ((figures != NULL && !json_is_object(figures)) ||
 	    (denials != NULL && !json_is_array(denials)) ||
 	    (sessions != NULL && !json_is_array(sessions))) {
-		ctl_api_refuse(call->answer, 400, "bad-argument", "a member has the wrong type");
+		ctl_http_problem(call->answer, 400, "bad-argument",
+				 "correct the request; /openapi.json describes it",
+				 "a member has the wrong type");
 		return;
 	}
 	if (from.node == daemon->node && figures != NULL)

@@ -30,9 +30,9 @@ struct trim {
 	uint32_t *numbers; /* of those partitions */
 };
 
-static bool refuse(const struct ctl_http_call *call, const char *text)
+static bool refuse(const struct ctl_http_call *call, const char *cause, const char *next)
 {
-	return ctl_api_refuse(call->answer, 400, "bad-argument", text);
+	return ctl_http_problem(call->answer, 400, "bad-argument", next, "%s", cause);
 }
 
 static bool read_request(const struct ctl_http_call *call, struct trim *trim)
@@ -47,15 +47,17 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 			"logs whose names begin with '_' belong to the cluster itself");
 	}
 	if (wire_is_gateways_log(trim->log) && !ctl_gate_allows(call, CTL_RULE_GATEWAY, NULL))
-		return refuse(call, "the Kafka gateways need this log's records: leave it to them");
+		return refuse(call, "the Kafka gateways need this log's records",
+			      "leave it to them");
 	if (dp_config_log(call->daemon->config, trim->log) == NULL &&
 	    !ctl_api_made_log(call, trim->log, NULL))
 		return ctl_api_no_log(call->answer, trim->log);
 	if ((trim->asked.before_offset == UNSET) == (trim->asked.before_ns == UNSET))
-		return refuse(call, "a trim needs one point: give 'before_offset' or 'before_ns'");
+		return refuse(call, "a trim needs one point",
+			      "give 'before_offset' or 'before_ns'");
 	if (trim->asked.before_ns != UNSET &&
 	    trim->asked.before_ns / QR_SECOND > (uint64_t)time(NULL) + SKEW_S)
-		return refuse(call, "that time is in the future: give one that has passed");
+		return refuse(call, "that time is in the future", "give one that has passed");
 	if (!ctl_http_flag(call->request, "dry_run") &&
 	    (confirmed == NULL || strcmp(SEAL_LOG_NAME(confirmed), trim->log) != 0)) {
 		return ctl_http_problem(
@@ -72,8 +74,8 @@ static bool take_offset(const struct ctl_http_call *call, struct trim *trim)
 	struct quorate_position *only = &trim->found.at[0];
 
 	if (trim->found.count > 1) {
-		return refuse(call, "each partition of this log has its own offsets: name a "
-				    "partition, or give a time");
+		return refuse(call, "each partition of this log has its own offsets",
+			      "name a partition, or give a time");
 	}
 	if (trim->asked.before_offset > only->end) {
 		return ctl_http_problem(call->answer, 400, "bad-argument",

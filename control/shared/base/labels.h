@@ -10,6 +10,9 @@
 #define CTL_LABEL_ENDS_LATER ": ENDS LATER"
 #define CTL_LABEL_MAY_END_LATER ": may end later"
 
+/* The last one in a refusal precedes the next step. The control state stores both as one text. */
+#define CTL_LABEL_NEXT ": "
+
 #define CTL_LABEL_CA_REFUSED "CLIENT CA REFUSED" /* begins a warning in a daemon's status */
 
 #define CTL_LABEL_IDLE "nothing to do" /* begins the autopilot's text while all members serve */
