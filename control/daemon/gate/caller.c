@@ -17,7 +17,6 @@
 #include "control/shared/base/json.h"
 #include "control/shared/base/memo.h"
 #include "control/shared/tls/client_ca.h"
-#include "control/shared/token/base64url.h"
 #include "control/shared/token/issuer.h"
 #include "control/shared/token/issuers.h"
 #include "control/shared/token/secret.h"
@@ -29,6 +28,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#include <nettle/memops.h>
 
 #define REMEMBER (5 * QR_SECOND) /* that a token was good */
 
@@ -205,17 +206,6 @@ bool ctl_gate_could_hold_key(const struct ctl_http_caller *caller)
 
 /* ---- holders of the key ---- */
 
-static bool is_same_secret(const struct seal_secret *one, const struct seal_secret *other)
-{
-	char *ones = ctl_base64url(one, sizeof(*one));
-	char *others = ctl_base64url(other, sizeof(*other));
-	bool is_same = ctl_secret_is_same(ones, others);
-
-	ctl_secret_free(ones);
-	ctl_secret_free(others);
-	return is_same;
-}
-
 /* A ticket travels in the open, so it is the session key that proves something. */
 static const char *identify_pass(struct ctl_gate *gate, const struct seal_pass *pass,
 				 struct ctl_http_caller *caller)
@@ -226,8 +216,9 @@ static const char *identify_pass(struct ctl_gate *gate, const struct seal_pass *
 	struct seal_keyring ring;
 	bool is_good = ctl_gate_keyring(gate, &ring) &&
 		       seal_ticket_open(&ring, bytes, &ticket, &session) == QR_OK &&
-		       is_same_secret(&session, &pass->session) && ticket.issued == SEAL_OF_KEY &&
-		       ticket.expires_ms != 0 && ctl_json_is_clean(ticket.subject);
+		       memeql_sec(&session, &pass->session, sizeof(session)) &&
+		       ticket.issued == SEAL_OF_KEY && ticket.expires_ms != 0 &&
+		       ctl_json_is_clean(ticket.subject);
 
 	seal_wipe(&ring, sizeof(ring));
 	seal_wipe(&session, sizeof(session));

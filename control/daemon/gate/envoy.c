@@ -164,22 +164,18 @@ static void take_denials(const struct envoy *envoy)
  */
 static void follow_keys(const struct envoy *envoy)
 {
-	struct ctl_audit_entry entry = {
-		.count = 1, .node = envoy->daemon->node, .action = "readKeyFile", .result = "ok"};
+	char subject[16];
+	char *ids = NULL;
 	struct seal_keyring ring;
 
 	if (!ctl_gate_notice_keys(envoy->gate) || !ctl_gate_keyring(envoy->gate, &ring))
 		return;
-	for (uint32_t i = 0; i < ring.count; i++) {
-		size_t length = strlen(entry.object);
-
-		(void)snprintf(entry.object + length, sizeof(entry.object) - length, "%s%08x",
-			       i > 0 ? " " : "", ring.keys[i].id);
-	}
+	for (uint32_t i = 0; i < ring.count; i++)
+		ctl_heap_add(&ids, "%s%08x", i > 0 ? " " : "", ring.keys[i].id);
 	seal_wipe(&ring, sizeof(ring));
-	(void)snprintf(entry.subject, sizeof(entry.subject), "node:%u", entry.node);
-	entry.time_ms = ctl_clock_wall_ms();
-	ctl_gate_note(envoy->gate, CTL_BACKLOG_CHANGES, &entry);
+	(void)snprintf(subject, sizeof(subject), "node:%u", envoy->daemon->node);
+	ctl_gate_audit_change(envoy->gate, subject, "readKeyFile", ids, "ok");
+	free(ids);
 }
 
 /* ---- the thread ---- */

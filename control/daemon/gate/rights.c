@@ -10,115 +10,74 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Either will do: a verb on the request's log, or one on a resource. */
+/* Either will do: a verb on the request's log, or one on a resource. Without any, a subject. */
 struct demand {
-	bool is_waivable;
-	unsigned on_log; /* verbs, of which one is enough */
+	enum { UNLISTED, ALWAYS, WAIVABLE } when; /* WAIVABLE: not in a cluster without keys */
+	unsigned on_log;			  /* verbs, of which one is enough */
 	enum ctl_identity_resource resource;
 	unsigned verb;
+	unsigned by_acl; /* the verbs that an ACL may give; none, unless Kafka has this operation */
 };
 
 /* Stands for the logs that a body names, until the body is parsed. Only its address counts. */
 static const char any_log[] = "*";
 
-#define ON(what, how) .resource = CTL_IDENTITY_ON_##what, .verb = SEAL_##how
+#define ON(what, verbs) .resource = CTL_IDENTITY_ON_##what, .verb = (verbs)
+#define ALL_VERBS (~0u)
 
-static struct demand on_service(unsigned verbs)
-{
-	return (struct demand){
-		.is_waivable = true, .resource = CTL_IDENTITY_ON_SERVICES, .verb = verbs};
-}
+/* clang-format off */
+static const struct demand demands[] = {
+	[CTL_RULE_ANYBODY] = {.when = WAIVABLE},
+	[CTL_RULE_SUBJECT] = {.when = ALWAYS},
+	[CTL_RULE_TICKET] = {.when = ALWAYS},
+	[CTL_RULE_NODES_READ] = {WAIVABLE, ON(NODES, SEAL_READ)},
+	[CTL_RULE_NODES_ADMIN] = {WAIVABLE, ON(NODES, SEAL_ADMIN)},
+	[CTL_RULE_LOG_SEE] = {WAIVABLE, .on_log = CTL_IDENTITY_LOG_VERBS, ON(NODES, SEAL_READ),
+			      .by_acl = ALL_VERBS},
+	[CTL_RULE_LOG_APPEND] = {WAIVABLE, .on_log = SEAL_APPEND, .by_acl = ALL_VERBS},
+	[CTL_RULE_TRANSACT] = {WAIVABLE, .on_log = SEAL_APPEND},
+	[CTL_RULE_LOG_READ] = {WAIVABLE, .on_log = SEAL_READ, .by_acl = ALL_VERBS},
+	[CTL_RULE_LOG_ADMIN] = {WAIVABLE, .on_log = SEAL_ADMIN},
+	[CTL_RULE_LOG_ALTER] = {WAIVABLE, .on_log = SEAL_ADMIN, .by_acl = ALL_VERBS},
+	[CTL_RULE_LOG_DELETE] = {WAIVABLE, .on_log = SEAL_ADMIN | CTL_RIGHT_DELETE,
+				 .by_acl = ALL_VERBS},
+	[CTL_RULE_LOG_TRIM] = {WAIVABLE, .on_log = CTL_IDENTITY_TRIM_VERBS, .by_acl = ALL_VERBS},
+	[CTL_RULE_LOG_CREATE] = {WAIVABLE, .on_log = SEAL_ADMIN | CTL_RIGHT_CREATE,
+				 .by_acl = ALL_VERBS},
+	[CTL_RULE_LAG_SEE] = {WAIVABLE, .on_log = SEAL_READ, ON(NODES, SEAL_READ)},
+	[CTL_RULE_OFFSETS_SEE] = {WAIVABLE, .on_log = SEAL_READ, ON(NODES, SEAL_READ),
+				  .by_acl = ALL_VERBS},
+	[CTL_RULE_CONSUME] = {WAIVABLE, ON(CONSUMER_GROUPS, CTL_IDENTITY_CONSUME),
+			      .by_acl = ALL_VERBS},
+	[CTL_RULE_GROUP_DELETE] = {WAIVABLE,
+				   ON(CONSUMER_GROUPS, CTL_IDENTITY_CONSUME | CTL_RIGHT_DELETE),
+				   .by_acl = CTL_RIGHT_DELETE},
+	[CTL_RULE_MEMBERS] = {WAIVABLE, .on_log = SEAL_ADMIN, ON(NODES, SEAL_ADMIN)},
+	[CTL_RULE_OPERATION_SEE] = {WAIVABLE, .on_log = CTL_IDENTITY_LOG_VERBS,
+				    ON(NODES, SEAL_READ)},
+	[CTL_RULE_OPERATION_ADMIN] = {WAIVABLE, .on_log = SEAL_ADMIN, ON(NODES, SEAL_ADMIN)},
+	[CTL_RULE_IDENTITY_READ] = {ALWAYS, ON(IDENTITY, SEAL_READ)},
+	[CTL_RULE_IDENTITY_ADMIN] = {ALWAYS, ON(IDENTITY, SEAL_ADMIN)},
+	[CTL_RULE_AUDIT_READ] = {ALWAYS, ON(AUDIT, SEAL_READ)},
+	[CTL_RULE_SERVICE_READ] = {WAIVABLE, ON(SERVICES, SEAL_READ)},
+	[CTL_RULE_SERVICE_REGISTER] = {WAIVABLE, ON(SERVICES, CTL_IDENTITY_REGISTER | SEAL_ADMIN)},
+	[CTL_RULE_SERVICE_CALL] = {WAIVABLE, ON(SERVICES, CTL_IDENTITY_CALL)},
+	[CTL_RULE_SERVICE_ADMIN] = {WAIVABLE, ON(SERVICES, SEAL_ADMIN)},
+};
+/* clang-format on */
 
-static struct demand on_group(unsigned verbs)
-{
-	return (struct demand){
-		.is_waivable = true, .resource = CTL_IDENTITY_ON_CONSUMER_GROUPS, .verb = verbs};
-}
-
-/* Which of a rule's verbs may come from an ACL. None, unless Kafka has the same operation. */
-static unsigned verbs_of_acls(enum ctl_http_rule rule)
-{
-	static const unsigned verbs[] = {
-		[CTL_RULE_LOG_SEE] = ~0u,    [CTL_RULE_LOG_APPEND] = ~0u,
-		[CTL_RULE_LOG_READ] = ~0u,   [CTL_RULE_LOG_ALTER] = ~0u,
-		[CTL_RULE_LOG_CREATE] = ~0u, [CTL_RULE_LOG_DELETE] = ~0u,
-		[CTL_RULE_LOG_TRIM] = ~0u,   [CTL_RULE_OFFSETS_SEE] = ~0u,
-		[CTL_RULE_CONSUME] = ~0u,    [CTL_RULE_GROUP_DELETE] = CTL_RIGHT_DELETE,
-	};
-
-	return rule < sizeof(verbs) / sizeof(verbs[0]) ? verbs[rule] : 0;
-}
-
-/* A rule without any verb asks for a subject only. */
+/* A rule that the table lacks gets the strictest demand. */
 static struct demand demand_of(enum ctl_http_rule rule)
 {
-	switch (rule) {
-	case CTL_RULE_ANYBODY:
-		return (struct demand){.is_waivable = true};
-	case CTL_RULE_SUBJECT:
-	case CTL_RULE_TICKET:
-		return (struct demand){0};
-	case CTL_RULE_NODES_READ:
-		return (struct demand){.is_waivable = true, ON(NODES, READ)};
-	case CTL_RULE_NODES_ADMIN:
-		return (struct demand){.is_waivable = true, ON(NODES, ADMIN)};
-	case CTL_RULE_LOG_SEE:
-	case CTL_RULE_OPERATION_SEE:
-		return (struct demand){
-			.is_waivable = true, .on_log = CTL_IDENTITY_LOG_VERBS, ON(NODES, READ)};
-	case CTL_RULE_LOG_APPEND:
-	case CTL_RULE_TRANSACT:
-		return (struct demand){.is_waivable = true, .on_log = SEAL_APPEND};
-	case CTL_RULE_LOG_READ:
-		return (struct demand){.is_waivable = true, .on_log = SEAL_READ};
-	case CTL_RULE_LOG_ADMIN:
-	case CTL_RULE_LOG_ALTER:
-		return (struct demand){.is_waivable = true, .on_log = SEAL_ADMIN};
-	case CTL_RULE_LOG_CREATE:
-		return (struct demand){.is_waivable = true,
-				       .on_log = SEAL_ADMIN | CTL_RIGHT_CREATE};
-	case CTL_RULE_LOG_DELETE:
-		return (struct demand){.is_waivable = true,
-				       .on_log = SEAL_ADMIN | CTL_RIGHT_DELETE};
-	case CTL_RULE_LOG_TRIM:
-		return (struct demand){.is_waivable = true, .on_log = CTL_IDENTITY_TRIM_VERBS};
-	case CTL_RULE_LAG_SEE:
-	case CTL_RULE_OFFSETS_SEE:
-		return (struct demand){.is_waivable = true, .on_log = SEAL_READ, ON(NODES, READ)};
-	case CTL_RULE_CONSUME:
-		return on_group(CTL_IDENTITY_CONSUME);
-	case CTL_RULE_GROUP_DELETE:
-		return on_group(CTL_IDENTITY_CONSUME | CTL_RIGHT_DELETE);
-	case CTL_RULE_MEMBERS:
-	case CTL_RULE_OPERATION_ADMIN:
-		return (struct demand){.is_waivable = true, .on_log = SEAL_ADMIN, ON(NODES, ADMIN)};
-	case CTL_RULE_IDENTITY_READ:
-		return (struct demand){ON(IDENTITY, READ)};
-	case CTL_RULE_AUDIT_READ:
-		return (struct demand){ON(AUDIT, READ)};
-	case CTL_RULE_SERVICE_READ:
-		return on_service(SEAL_READ);
-	case CTL_RULE_SERVICE_REGISTER:
-		return on_service(CTL_IDENTITY_REGISTER | SEAL_ADMIN);
-	case CTL_RULE_SERVICE_CALL:
-		return on_service(CTL_IDENTITY_CALL);
-	case CTL_RULE_SERVICE_ADMIN:
-		return on_service(SEAL_ADMIN);
-	case CTL_RULE_IDENTITY_ADMIN:
-	case CTL_RULE_NONE: /* nobody asks about these; who does gets the strictest */
-	case CTL_RULE_GATEWAY:
-	case CTL_RULE_PUBLIC:
-	case CTL_RULE_PROBE:
-	case CTL_RULE_LOGIN:
-	case CTL_RULE_OAUTH:
-		break;
-	}
-	return (struct demand){ON(IDENTITY, ADMIN)};
+	bool is_listed =
+		rule < sizeof(demands) / sizeof(demands[0]) && demands[rule].when != UNLISTED;
+
+	return demands[is_listed ? rule : CTL_RULE_IDENTITY_ADMIN];
 }
 
 bool ctl_gate_is_waivable(enum ctl_http_rule rule)
 {
-	return demand_of(rule).is_waivable;
+	return demand_of(rule).when == WAIVABLE;
 }
 
 static bool is_of_operation(enum ctl_http_rule rule)
@@ -132,7 +91,7 @@ static bool meets(const struct ctl_identity *identity, const struct ctl_identity
 	struct ctl_identity_need by_role = need;
 
 	by_role.verb |= CTL_IDENTITY_NO_ACLS;
-	need.verb &= verbs_of_acls(rule);
+	need.verb &= demand_of(rule).by_acl;
 	return ctl_identity_may(identity, who, &by_role) != NULL ||
 	       (need.verb != 0 && ctl_identity_may(identity, who, &need) != NULL);
 }
@@ -161,7 +120,8 @@ bool ctl_gate_permits(struct ctl_gate *gate, const struct ctl_http_caller *calle
 
 	if (rule == CTL_RULE_GATEWAY)
 		return ctl_gate_could_hold_key(caller) || !ctl_gate_has_key(gate);
-	if (caller->via <= CTL_VIA_SOCKET && demand.is_waivable && ctl_gate_standing(gate).is_open)
+	if (caller->via <= CTL_VIA_SOCKET && demand.when == WAIVABLE &&
+	    ctl_gate_standing(gate).is_open)
 		return true;
 	if (caller->via == CTL_VIA_NONE)
 		return false;
