@@ -311,9 +311,9 @@ static json_t *find_signer(const struct ctl_gate *gate, const struct ctl_token *
 	const struct ctl_identity *identity = ctl_state_identity(ctl_ledger_lock(ledger));
 	const json_t *key =
 		ctl_identity_find(identity, CTL_IDENTITY_KEY, ctl_json_word(token->header, "kid"));
-	const char *issuer = ctl_json_word(token->claims, "iss");
-	json_t *signer = json_incref(
-		(json_t *)(key != NULL ? key : ctl_identity_find_issuer(identity, issuer)));
+	const json_t *issuer = ctl_identity_find_by(identity, CTL_IDENTITY_ISSUER, "url",
+						    json_object_get(token->claims, "iss"));
+	json_t *signer = json_incref((json_t *)(key != NULL ? key : issuer));
 
 	*ret_is_own = key != NULL;
 	ctl_ledger_unlock(ledger);

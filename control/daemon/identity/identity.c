@@ -116,49 +116,38 @@ bool ctl_identity_has_uids(const struct ctl_identity *identity)
 	return false;
 }
 
-const json_t *ctl_identity_find_uid(const struct ctl_identity *identity, uint32_t uid)
+const json_t *ctl_identity_find_by(const struct ctl_identity *identity, enum ctl_identity_kind kind,
+				   const char *member, const json_t *value)
 {
 	const char *name;
-	json_t *user;
+	json_t *thing;
 
-	json_object_foreach(identity->things[CTL_IDENTITY_USER], name, user)
+	if (value == NULL)
+		return NULL;
+	json_object_foreach(identity->things[kind], name, thing)
 	{
-		if (json_object_get(user, "uid") != NULL && ctl_json_number(user, "uid") == uid)
-			return user;
+		if (json_equal(json_object_get(thing, member), value))
+			return thing;
 	}
 	return NULL;
+}
+
+const json_t *ctl_identity_find_uid(const struct ctl_identity *identity, uint32_t uid)
+{
+	json_t *value = json_integer(uid);
+	const json_t *user = ctl_identity_find_by(identity, CTL_IDENTITY_USER, "uid", value);
+
+	json_decref(value);
+	return user;
 }
 
 const json_t *ctl_identity_find_certificate(const struct ctl_identity *identity, const json_t *name,
 					    enum ctl_identity_kind *ret_kind)
 {
-	const char *key;
-	json_t *holder;
+	const json_t *user = ctl_identity_find_by(identity, CTL_IDENTITY_USER, "certificate", name);
 
-	for (unsigned kind = CTL_IDENTITY_USER; name != NULL && kind <= CTL_IDENTITY_CLIENT;
-	     kind++) {
-		json_object_foreach(identity->things[kind], key, holder)
-		{
-			if (json_equal(json_object_get(holder, "certificate"), name)) {
-				*ret_kind = (enum ctl_identity_kind)kind;
-				return holder;
-			}
-		}
-	}
-	return NULL;
-}
-
-const json_t *ctl_identity_find_issuer(const struct ctl_identity *identity, const char *url)
-{
-	const char *name;
-	json_t *issuer;
-
-	json_object_foreach(identity->things[CTL_IDENTITY_ISSUER], name, issuer)
-	{
-		if (strcmp(ctl_json_word(issuer, "url"), url) == 0)
-			return issuer;
-	}
-	return NULL;
+	*ret_kind = user != NULL ? CTL_IDENTITY_USER : CTL_IDENTITY_CLIENT;
+	return user != NULL ? user : ctl_identity_find_by(identity, *ret_kind, "certificate", name);
 }
 
 const json_t *ctl_identity_signing_key(const struct ctl_identity *identity)

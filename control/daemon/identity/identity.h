@@ -54,8 +54,9 @@ const json_t *ctl_identity_find_uid(const struct ctl_identity *identity, uint32_
 /** The user or client whose `certificate` is this name; or NULL. `name` may be NULL. */
 const json_t *ctl_identity_find_certificate(const struct ctl_identity *identity, const json_t *name,
 					    enum ctl_identity_kind *ret_kind);
-/** The issuer with this `url`; NULL: none. No two have the same. */
-const json_t *ctl_identity_find_issuer(const struct ctl_identity *identity, const char *url);
+/** The thing whose unique member, such as an issuer's `url`, has this value; or NULL. */
+const json_t *ctl_identity_find_by(const struct ctl_identity *identity, enum ctl_identity_kind kind,
+				   const char *member, const json_t *value);
 /** The key that signs: the newest. NULL: there is none yet. */
 const json_t *ctl_identity_signing_key(const struct ctl_identity *identity);
 /** The table of control/shared/base/quotas.h, which does change in place. */

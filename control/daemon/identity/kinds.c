@@ -50,22 +50,13 @@ static bool has_roles(const struct ctl_identity *identity, const json_t *list,
 static bool is_alone(const struct ctl_identity *identity, enum ctl_identity_kind kind,
 		     const json_t *thing, const char *member, struct ctl_identity_outcome *outcome)
 {
-	const json_t *value = json_object_get(thing, member);
-	const char *name;
-	json_t *other;
+	const json_t *owner =
+		ctl_identity_find_by(identity, kind, member, json_object_get(thing, member));
 
-	if (value == NULL)
-		return true;
-	json_object_foreach(identity->things[kind], name, other)
-	{
-		if (json_equal(value, json_object_get(other, member)) &&
-		    strcmp(name, ctl_json_word(thing, "name")) != 0) {
-			return ctl_identity_refuse(outcome, "in-use",
-						   "the %s '%s' has this %s: change that one first",
-						   ctl_identity_kinds[kind].name, name, member);
-		}
-	}
-	return true;
+	return owner == NULL || !differ(owner, thing, "name") ||
+	       ctl_identity_refuse(
+		       outcome, "in-use", "the %s '%s' has this %s: change that one first",
+		       ctl_identity_kinds[kind].name, ctl_json_word(owner, "name"), member);
 }
 
 /* A certificate identifies one subject, among users and clients together. */

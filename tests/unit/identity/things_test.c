@@ -178,6 +178,16 @@ static void a_deleted_role_does_not_come_back_to_its_holders(void **state)
 	rig_expect(member(CTL_IDENTITY_ISSUER, "corp", "mappings"), "[]");
 }
 
+static const json_t *find_issuer(const char *url)
+{
+	json_t *value = json_string(url);
+	const json_t *issuer =
+		ctl_identity_find_by(rig_identity(), CTL_IDENTITY_ISSUER, "url", value);
+
+	json_decref(value);
+	return issuer;
+}
+
 static void tables_are_bounded(void **state)
 {
 	(void)state;
@@ -186,8 +196,8 @@ static void tables_are_bounded(void **state)
 	REFUSED("too-many", "issuer.create", ISSUER);
 	ACCEPTED("issuer.delete", "'name':'i3'");
 	ACCEPTED("issuer.create", ISSUER);
-	assert_non_null(ctl_identity_find_issuer(rig_identity(), "https://corp.example"));
-	assert_null(ctl_identity_find_issuer(rig_identity(), "https://corp.example/"));
+	assert_non_null(find_issuer("https://corp.example"));
+	assert_null(find_issuer("https://corp.example/"));
 }
 
 static size_t key_count(void)
