@@ -339,11 +339,6 @@ bool ctl_http_relayed(const struct ctl_http_call *call, struct ctl_http_relayed 
 
 /* ---- the request's line and headers ---- */
 
-static char *copy(const char *text, size_t size_bytes)
-{
-	return memcpy(ctl_heap_take(size_bytes + 1, 1), text, size_bytes);
-}
-
 /* A server has to take "http://HOST/PATH", too: RFC 9112 3.2.2. */
 static void take_target(struct exchange *exchange, const char *uri)
 {
@@ -355,11 +350,11 @@ static void take_target(struct exchange *exchange, const char *uri)
 		rest = uri + 8;
 	if (rest != NULL) {
 		uri = rest + strcspn(rest, "/?");
-		exchange->authority = copy(rest, (size_t)(uri - rest));
+		exchange->authority = ctl_heap_print("%.*s", (int)(uri - rest), rest);
 	}
-	exchange->target =
-		rest != NULL && uri[0] != '/' ? ctl_heap_print("/%s", uri) : copy(uri, strlen(uri));
-	exchange->path = copy(exchange->target, strcspn(exchange->target, "?"));
+	exchange->target = ctl_heap_print("%s%s", rest != NULL && uri[0] != '/' ? "/" : "", uri);
+	exchange->path =
+		ctl_heap_print("%.*s", (int)strcspn(exchange->target, "?"), exchange->target);
 }
 
 void *ctl_http_exchange_begin(void *context, const char *uri, struct MHD_Connection *connection)

@@ -64,7 +64,8 @@ static void apply(void *context, uint64_t offset, const void *record, size_t rec
 		ctl_ledger_add_event(ledger, offset, record, record_bytes, &outcome);
 }
 
-void ctl_ledger_take_batch(void *context, const struct quorate_batch *batch)
+/* A reader's `on_batch`, whose `user` is a range. Only `take` and `context` count. */
+static void take_batch(void *context, const struct quorate_batch *batch)
 {
 	const struct ctl_ledger_range *range = context;
 	uint64_t offset = batch->offset;
@@ -84,7 +85,7 @@ static void apply_batch(void *context, const struct quorate_batch *batch)
 	struct ctl_ledger *ledger = follower->ledger;
 
 	(void)pthread_mutex_lock(&ledger->lock);
-	ctl_ledger_take_batch(&(struct ctl_ledger_range){.take = apply, .context = ledger}, batch);
+	take_batch(&(struct ctl_ledger_range){.take = apply, .context = ledger}, batch);
 	(void)pthread_cond_broadcast(&ledger->changed);
 	(void)pthread_mutex_unlock(&ledger->lock);
 	follower->has_news = true;
@@ -160,7 +161,7 @@ enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *
 		.from = range->from,
 		.until = range->until,
 		.record_max_bytes = ledger->record_max_bytes,
-		.on_batch = ctl_ledger_take_batch,
+		.on_batch = take_batch,
 		.user = &own,
 	};
 	struct quorate_reader *reader = NULL;

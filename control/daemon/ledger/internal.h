@@ -121,8 +121,6 @@ struct ctl_ledger_range {
 	void *context;
 	qr_ns deadline; /* 0: none */
 };
-/** A reader's `on_batch`, whose `user` is a range. Only `take` and `context` count. */
-void ctl_ledger_take_batch(void *context, const struct quorate_batch *batch);
 /** Read records of the log. Errors: QR_OUT_OF_RANGE; QR_TIMED_OUT, also when the ledger stops. */
 QR_MUST_USE enum qr_error ctl_ledger_read(struct ctl_ledger *ledger, struct quorate_client *client,
 					  const struct ctl_ledger_range *range);

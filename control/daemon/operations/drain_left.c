@@ -106,7 +106,7 @@ qr_group ctl_drain_unseen(const struct ctl_drain *drain, const struct ctl_round 
 
 /* ---- who could not take something ---- */
 
-static struct ctl_attempt *find_attempt(const struct ctl_drain *drain, qr_group group)
+struct ctl_attempt *ctl_drain_attempt(const struct ctl_drain *drain, qr_group group)
 {
 	for (uint32_t i = 0; i < drain->attempt_count; i++) {
 		if (drain->attempts[i].group == group)
@@ -115,15 +115,10 @@ static struct ctl_attempt *find_attempt(const struct ctl_drain *drain, qr_group 
 	return NULL;
 }
 
-const struct ctl_attempt *ctl_drain_attempt(const struct ctl_drain *drain, qr_group group)
-{
-	return find_attempt(drain, group);
-}
-
 void ctl_drain_note_attempt(struct ctl_drain *drain, qr_group group, qr_nodes nodes,
 			    const char *why)
 {
-	struct ctl_attempt *attempt = find_attempt(drain, group);
+	struct ctl_attempt *attempt = ctl_drain_attempt(drain, group);
 
 	if (attempt == NULL) {
 		drain->attempts = ctl_heap_resize(drain->attempts, drain->attempt_count + 1,

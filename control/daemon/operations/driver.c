@@ -116,14 +116,11 @@ static struct work read_work(struct ctl_ledger *ledger)
 static void record_network(struct ctl_driver *driver, const struct ctl_picture *picture)
 {
 	const struct ctl_cluster *cluster = picture->cluster;
-	enum wire_network state = WIRE_NETWORK_STATES;
 	qr_node node = driver->daemon->node;
+	const struct ctl_member *own = ctl_cluster_member(cluster, node);
+	enum wire_network state = own != NULL ? ctl_cluster_network(own) : WIRE_NETWORK_STATES;
 	json_t *args;
 
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (cluster->members[i].endpoint.node == node)
-			state = ctl_cluster_network(&cluster->members[i]);
-	}
 	if (state == driver->network || state == WIRE_NETWORK_STATES ||
 	    ctl_clock_now() < driver->network_at || ctl_cluster_leader(cluster, 0) == NULL)
 		return;

@@ -171,9 +171,8 @@ static qr_node successor(const struct ctl_round *round, const struct ctl_member_
 	qr_nodes able =
 		view->members.configuration.voters & view->up & ~qr_nodes_of(view->leader->node);
 	bool only_this = silent && !qr_nodes_has(draining, round->daemon->node);
-	qr_node node;
+	qr_node node = first_with_daemon(round, able & ~draining, only_this);
 
-	node = first_with_daemon(round, able & ~draining, only_this);
 	return node != 0 ? node : first_with_daemon(round, able & draining, silent);
 }
 

@@ -53,24 +53,22 @@ bool ctl_round_submit(const struct ctl_round *round, const char *type, const cha
 {
 	char by[32];
 	const struct ctl_ledger_record record = {.type = type, .id = id, .by = by, .args = args};
-	struct ctl_ledger_result result;
 	enum qr_error error;
-	bool accepted;
+	char *refusal;
 
 	(void)snprintf(by, sizeof(by), "controller, node %u", round->daemon->node);
-	error = ctl_ledger_submit(round->daemon->ledger, &record, SUBMIT_TIMEOUT, &result);
-	json_decref(args);
+	error = ctl_ledger_write(round->daemon->ledger, record, SUBMIT_TIMEOUT, &refusal);
 	if (error != QR_OK) {
 		ctl_complain(
 			"the control log has not accepted '%s' in time (%s): it is tried again",
 			type, qr_error_text(error));
 		return false;
 	}
-	accepted = result.accepted;
-	if (!accepted)
-		ctl_complain("'%s' was refused: %s", type, result.detail);
-	ctl_ledger_result_fini(&result);
-	return accepted;
+	if (refusal == NULL)
+		return true;
+	ctl_complain("'%s' was refused: %s", type, refusal);
+	free(refusal);
+	return false;
 }
 
 static void record_end(const struct ctl_round *round, const struct running *one, const char *result,

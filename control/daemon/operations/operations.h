@@ -146,7 +146,7 @@ qr_group ctl_drain_unseen(const struct ctl_drain *drain, const struct ctl_round 
 void ctl_drain_note_attempt(struct ctl_drain *drain, qr_group group, qr_nodes nodes,
 			    const char *why);
 /** NULL: nobody has failed to take it. */
-const struct ctl_attempt *ctl_drain_attempt(const struct ctl_drain *drain, qr_group group);
+struct ctl_attempt *ctl_drain_attempt(const struct ctl_drain *drain, qr_group group);
 /** ctl_drain_place, without those that have failed; those that have failed elsewhere come last. */
 struct ctl_drain_place ctl_drain_find_place(const struct ctl_drain *drain, struct ctl_round *round,
 					    const struct ctl_member_view *view);
