@@ -73,7 +73,7 @@ static void choose_leaders(struct ctl_round *round)
 static void drain(struct ctl_round *round)
 {
 	(void)stage_ask("node.drain", "'node':1");
-	ctl_operations_advance(stage.operations, round);
+	ctl_operations_advance(&stage.operations, round);
 }
 
 static void measure(const char *name, void (*work)(struct ctl_round *))

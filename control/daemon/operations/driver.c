@@ -24,7 +24,7 @@ _Static_assert(CTL_CLUSTER_MADE_FIRST == CTL_STATE_GROUP_FIRST, "one range of nu
 
 struct ctl_driver {
 	struct ctl_daemon *daemon;
-	struct ctl_operations *operations;
+	struct ctl_operations operations;
 	struct ctl_thread thread;
 	qr_ns leaders_at; /* when they are looked at next */
 	struct ctl_hosts hosts;
@@ -151,7 +151,7 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	driver->idle = !wanted;
 	round.young = ctl_ledger_young(daemon->ledger, round.now);
 	if (!current || !work.runs)
-		ctl_operations_forget(driver->operations);
+		ctl_operations_forget(&driver->operations);
 	if (current && work.known) {
 		ctl_hosts_advance(&round, &driver->hosts);
 		if (!work.runs)
@@ -170,7 +170,7 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 	if (!controls || !wanted)
 		return QR_SECOND;
 	if (work.runs)
-		ctl_operations_advance(driver->operations, &round);
+		ctl_operations_advance(&driver->operations, &round);
 	ctl_autopilot_advance(&round, &driver->pilot);
 	if (round.now >= driver->leaders_at) {
 		ctl_leaders_advance(&round, work.draining,
@@ -230,7 +230,6 @@ enum qr_error ctl_driver_start(struct ctl_daemon *daemon, struct ctl_driver **re
 	struct ctl_driver *driver = ctl_heap_take(1, sizeof(*driver));
 
 	driver->daemon = daemon;
-	driver->operations = ctl_operations_create();
 	ctl_watch_add_logs(daemon->watch, add_changes, daemon);
 	*ret_driver = driver;
 	return ctl_thread_launch(&driver->thread, "driver", run, driver);
@@ -242,6 +241,6 @@ void ctl_driver_stop(struct ctl_driver *driver)
 		return;
 	ctl_thread_stop(&driver->thread);
 	ctl_watch_add_logs(driver->daemon->watch, NULL, NULL);
-	ctl_operations_destroy(driver->operations);
+	ctl_operations_forget(&driver->operations);
 	free(driver);
 }

@@ -24,8 +24,8 @@
 #define TELL_AGAIN QR_SECOND
 #define TELL_PARTS 20
 
-struct running {
-	struct running *next;
+struct ctl_running {
+	struct ctl_running *next;
 	uint64_t id;
 	enum ctl_operation_kind kind;
 	bool is_there; /* still runs, as the state says */
@@ -41,10 +41,6 @@ struct running {
 	char *told;			/* the latest text that was recorded */
 	uint64_t told_done;
 	qr_ns told_at;
-};
-
-struct ctl_operations {
-	struct running *first;
 };
 
 /* ---- records ---- */
@@ -71,8 +67,8 @@ bool ctl_round_submit(const struct ctl_round *round, const char *type, const cha
 	return false;
 }
 
-static void record_end(const struct ctl_round *round, const struct running *one, const char *result,
-		       const char *text)
+static void record_end(const struct ctl_round *round, const struct ctl_running *one,
+		       const char *result, const char *text)
 {
 	char id[CTL_STATE_ID_MAX + 1];
 
@@ -83,7 +79,7 @@ static void record_end(const struct ctl_round *round, const struct running *one,
 }
 
 /* What has ended does nothing more, also while the control log does not take that. */
-static void end(const struct ctl_round *round, struct running *one, const char *result,
+static void end(const struct ctl_round *round, struct ctl_running *one, const char *result,
 		const char *text)
 {
 	QR_ASSERT(one->result == NULL);
@@ -98,7 +94,7 @@ static void end(const struct ctl_round *round, struct running *one, const char *
  * now (control/daemon/api/operations.c). And from time to time all is told again: then the other
  * daemons know that somebody carries it out (failover.c).
  */
-static bool is_news(const struct running *one, const char *text, uint64_t done, uint64_t total,
+static bool is_news(const struct ctl_running *one, const char *text, uint64_t done, uint64_t total,
 		    qr_ns now)
 {
 	qr_ns since = now - one->told_at;
@@ -111,7 +107,7 @@ static bool is_news(const struct running *one, const char *text, uint64_t done, 
 						    (done - one->told_done) * TELL_PARTS >= total);
 }
 
-static void tell(const struct ctl_round *round, struct running *one, const char *text,
+static void tell(const struct ctl_round *round, struct ctl_running *one, const char *text,
 		 uint64_t done, uint64_t total)
 {
 	if (!is_news(one, text, done, total, round->now))
@@ -130,9 +126,9 @@ static void tell(const struct ctl_round *round, struct running *one, const char 
 
 _Static_assert(CTL_ABANDONED_MS == CTL_ENDS_MINUTES * 60000ull, "the ledger knows that far back");
 
-static struct running *find(const struct ctl_operations *all, uint64_t id)
+static struct ctl_running *find(const struct ctl_operations *all, uint64_t id)
 {
-	struct running *one = all->first;
+	struct ctl_running *one = all->first;
 
 	while (one != NULL && one->id != id)
 		one = one->next;
@@ -150,7 +146,7 @@ static bool is_old(const struct ctl_round *round, const struct ctl_operation *op
 static void take(struct ctl_operations *all, const struct ctl_round *round,
 		 const struct ctl_operation *operation)
 {
-	struct running *one = find(all, operation->id);
+	struct ctl_running *one = find(all, operation->id);
 
 	if (one == NULL) {
 		one = ctl_heap_take(1, sizeof(*one));
@@ -177,7 +173,7 @@ static void take(struct ctl_operations *all, const struct ctl_round *round,
 	one->cancel_wanted = operation->cancel_wanted;
 }
 
-static void forget(struct running *one)
+static void forget(struct ctl_running *one)
 {
 	ctl_task_fini(&one->task);
 	ctl_drain_fini(&one->drain);
@@ -191,9 +187,9 @@ static void forget(struct running *one)
 static void update(struct ctl_operations *all, const struct ctl_round *round)
 {
 	const struct ctl_state *state = ctl_ledger_lock(round->daemon->ledger);
-	struct running **at = &all->first;
+	struct ctl_running **at = &all->first;
 
-	for (struct running *one = all->first; one != NULL; one = one->next)
+	for (struct ctl_running *one = all->first; one != NULL; one = one->next)
 		one->is_there = false;
 	for (uint32_t i = 0; i < ctl_state_operation_count(state); i++) {
 		const struct ctl_operation *operation = ctl_state_operation(state, i);
@@ -203,7 +199,7 @@ static void update(struct ctl_operations *all, const struct ctl_round *round)
 	}
 	ctl_ledger_unlock(round->daemon->ledger);
 	while (*at != NULL) {
-		struct running *one = *at;
+		struct ctl_running *one = *at;
 
 		if (one->is_there) {
 			at = &one->next;
@@ -217,7 +213,7 @@ static void update(struct ctl_operations *all, const struct ctl_round *round)
 /* ---- a step ---- */
 
 /* Perhaps the control log was restored as it was earlier: see CTL_ABANDONED_MS. */
-static void end_old(const struct ctl_round *round, struct running *one)
+static void end_old(const struct ctl_round *round, struct ctl_running *one)
 {
 	char *lack = one->kind == CTL_OPERATION_MEMBERS && ctl_task_is_quiet(&one->task, round)
 			     ? ctl_task_lack(&one->task, round)
@@ -233,7 +229,7 @@ static void end_old(const struct ctl_round *round, struct running *one)
 	free(lack);
 }
 
-static void end_cancelled(const struct ctl_round *round, struct running *one)
+static void end_cancelled(const struct ctl_round *round, struct ctl_running *one)
 {
 	char *lack = ctl_task_lack(&one->task, round);
 	char *text = ctl_heap_print(
@@ -246,7 +242,7 @@ static void end_cancelled(const struct ctl_round *round, struct running *one)
 }
 
 /* Whether it has ended, or waits for that. */
-static bool cancel(const struct ctl_round *round, struct running *one)
+static bool cancel(const struct ctl_round *round, struct ctl_running *one)
 {
 	bool quiet;
 
@@ -279,7 +275,7 @@ static bool cancel(const struct ctl_round *round, struct running *one)
 	return true;
 }
 
-static void advance_members(struct ctl_round *round, struct running *one)
+static void advance_members(struct ctl_round *round, struct ctl_running *one)
 {
 	struct ctl_task *task = &one->task;
 	enum ctl_task_state state = ctl_task_advance(task, round);
@@ -304,7 +300,7 @@ static void advance_members(struct ctl_round *round, struct running *one)
 	}
 }
 
-static void advance_drain(struct ctl_round *round, struct running *one)
+static void advance_drain(struct ctl_round *round, struct ctl_running *one)
 {
 	struct ctl_drain *drain = &one->drain;
 	enum ctl_task_state state = ctl_drain_advance(drain, round);
@@ -320,7 +316,7 @@ static void advance_drain(struct ctl_round *round, struct running *one)
 	}
 }
 
-static void advance_rebalance(struct ctl_round *round, struct running *one)
+static void advance_rebalance(struct ctl_round *round, struct ctl_running *one)
 {
 	struct ctl_rebalance *rebalance = &one->rebalance;
 	enum ctl_operation_state state = ctl_rebalance_advance(rebalance, round);
@@ -333,7 +329,7 @@ static void advance_rebalance(struct ctl_round *round, struct running *one)
 }
 
 /* The members' daemons do the work, and the state ends it (control/daemon/archiver/restorer.c). */
-static void advance_restore(struct ctl_round *round, struct running *one)
+static void advance_restore(struct ctl_round *round, struct ctl_running *one)
 {
 	unsigned total = qr_nodes_count(one->restore.nodes);
 	char *text = ctl_heap_print("nodes; waiting until the control daemon of node %s has read "
@@ -348,7 +344,7 @@ static void advance_restore(struct ctl_round *round, struct running *one)
 void ctl_operations_advance(struct ctl_operations *all, struct ctl_round *round)
 {
 	update(all, round);
-	for (struct running *one = all->first; one != NULL; one = one->next) {
+	for (struct ctl_running *one = all->first; one != NULL; one = one->next) {
 		if (one->result != NULL) {
 			record_end(round, one, one->result, one->ending);
 		} else if (one->is_old) {
@@ -368,23 +364,12 @@ void ctl_operations_advance(struct ctl_operations *all, struct ctl_round *round)
 	}
 }
 
-struct ctl_operations *ctl_operations_create(void)
-{
-	return ctl_heap_take(1, sizeof(struct ctl_operations));
-}
-
 void ctl_operations_forget(struct ctl_operations *all)
 {
 	while (all->first != NULL) {
-		struct running *one = all->first;
+		struct ctl_running *one = all->first;
 
 		all->first = one->next;
 		forget(one);
 	}
-}
-
-void ctl_operations_destroy(struct ctl_operations *all)
-{
-	ctl_operations_forget(all);
-	free(all);
 }

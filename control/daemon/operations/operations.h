@@ -271,10 +271,12 @@ void ctl_failover_advance(const struct ctl_round *round, struct ctl_failover *fa
  */
 #define CTL_ABANDONED_MS 900000ull
 
-struct ctl_operations;
-struct ctl_operations *ctl_operations_create(void);
-void ctl_operations_destroy(struct ctl_operations *all);
-/** Not the controller any more: what was seen is old when it is so again. */
+/** What the controller remembers of the running operations. Begins as zeros. */
+struct ctl_operations {
+	struct ctl_running *first;
+};
+
+/** Not the controller any more: what was seen is old when it is so again. Frees all memory. */
 void ctl_operations_forget(struct ctl_operations *all);
 /** One step of each operation that runs. */
 void ctl_operations_advance(struct ctl_operations *all, struct ctl_round *round);

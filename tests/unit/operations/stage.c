@@ -483,7 +483,7 @@ void stage_look(void)
 	round.picture = picture;
 	round.now = stage.now;
 	round.young = ctl_ledger_young(stage.daemon.ledger, stage.now);
-	ctl_operations_advance(stage.operations, &round);
+	ctl_operations_advance(&stage.operations, &round);
 	ctl_hosts_advance(&round, &stage.hosts);
 	ctl_autopilot_advance(&round, &stage.pilot);
 	ctl_leaders_advance(&round, ctl_state_draining(stage.state),
@@ -508,7 +508,7 @@ const struct ctl_operation *stage_finish(uint64_t id, unsigned looks)
 
 void stage_take_over(void)
 {
-	ctl_operations_forget(stage.operations);
+	ctl_operations_forget(&stage.operations);
 	stage.hosts = (struct ctl_hosts){0};
 	stage.pilot = (struct ctl_pilot){0};
 	stage.dead = false;
@@ -564,7 +564,7 @@ void stage_begin(qr_node nodes)
 	stage.up = stage.nodes;
 	stage.now = 1000 * STAGE_LOOK;
 	stage.state = ctl_state_create();
-	stage.operations = ctl_operations_create();
+	stage.operations = (struct ctl_operations){0};
 	stage.daemon = (struct ctl_daemon){.node = 1, .config = &stage.config};
 	(void)add_group("events", 1, 0, stage.nodes, 0xe);
 	stage_pass();
@@ -572,6 +572,6 @@ void stage_begin(qr_node nodes)
 
 void stage_end(void)
 {
-	ctl_operations_destroy(stage.operations);
+	ctl_operations_forget(&stage.operations);
 	ctl_state_destroy(stage.state);
 }

@@ -43,9 +43,9 @@ struct stage {
 	struct ctl_daemon daemon;
 	struct dp_config config;
 	struct ctl_state *state;
-	struct ctl_operations *operations; /* of the daemon that drives */
-	struct ctl_hosts hosts;		   /* likewise */
-	struct ctl_pilot pilot;		   /* likewise */
+	struct ctl_operations operations; /* of the daemon that drives */
+	struct ctl_hosts hosts;		  /* likewise */
+	struct ctl_pilot pilot;		  /* likewise */
 	struct stage_node {
 		uint32_t ipv4;	      /* 0: unknown */
 		uint64_t disk_bytes;  /* 0: not reported */
