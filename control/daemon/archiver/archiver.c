@@ -4,6 +4,7 @@
  */
 #include "control/daemon/archiver/archiver.h"
 
+#include "control/daemon/archiver/past.h"
 #include "control/daemon/archiver/server.h"
 #include "control/daemon/archiver/survey.h"
 #include "control/daemon/archiver/tool.h"
@@ -264,22 +265,10 @@ static json_t *list_partitions(struct ctl_archiver *archiver, const struct ctl_p
 	return rows;
 }
 
-/** The members that all orders share. Returns NULL if this machine cannot unseal the key. */
-static json_t *name_archive(const struct ctl_archiver *archiver)
-{
-	const struct ctl_state_archive *archive = &archiver->archive;
-	char *key = ctl_gate_unseal(archiver->daemon->gate, CTL_ARCHIVE_KEY_PURPOSE, archive->key);
-	json_t *order = json_pack("{s:s, s:s, s:s++}", "url", archive->url, "key", key, "timeline",
-				  archive->cluster, "/", archive->timeline);
-
-	ctl_secret_free(key);
-	return order;
-}
-
 /** Serving needs no quorum: a timeline that has admitted this data directory has its history. */
 static void serve(struct ctl_archiver *archiver)
 {
-	json_t *order = name_archive(archiver);
+	json_t *order = ctl_archive_order(archiver->daemon, &archiver->archive);
 	struct ctl_text id;
 
 	if (order != NULL && own_row(archiver)->is_admitted && read_id(archiver->id_path, &id) &&
@@ -293,7 +282,7 @@ static json_t *run_tool(struct ctl_archiver *archiver, const struct ctl_picture 
 {
 	const struct ctl_state_archive *archive = &archiver->archive;
 	struct ctl_archive_job job = {.verb = "round",
-				      .input = name_archive(archiver),
+				      .input = ctl_archive_order(archiver->daemon, archive),
 				      .timeout_ns = HANG_NS + archive->interval_ms * QR_MS,
 				      .is_wanted = is_round_wanted,
 				      .context = archiver};

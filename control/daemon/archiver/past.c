@@ -31,28 +31,26 @@ struct reading {
 	size_t count;
 };
 
+json_t *ctl_archive_order(const struct ctl_daemon *daemon, const struct ctl_state_archive *archive)
+{
+	char *key = ctl_gate_unseal(daemon->gate, CTL_ARCHIVE_KEY_PURPOSE, archive->key);
+	json_t *order = json_pack("{s:s, s:s, s:s++}", "url", archive->url, "key", key, "timeline",
+				  archive->cluster, "/", archive->timeline);
+
+	ctl_secret_free(key);
+	return order;
+}
+
 json_t *ctl_past_order(const struct ctl_daemon *daemon, const char *timeline)
 {
 	const struct ctl_state_archive *archive =
 		ctl_state_archive(ctl_ledger_lock(daemon->ledger));
-	char sealed[sizeof(archive->key)] = "";
-	json_t *order = NULL;
-	char *key;
+	struct ctl_state_archive copy = archive != NULL ? *archive : (struct ctl_state_archive){0};
+	json_t *order;
 
-	if (archive != NULL) {
-		memcpy(sealed, archive->key, sizeof(sealed));
-		order = json_pack("{s:s, s:s++}", "url", archive->url, "timeline", archive->cluster,
-				  "/", archive->timeline);
-	}
 	ctl_ledger_unlock(daemon->ledger);
-	key = order != NULL ? ctl_gate_unseal(daemon->gate, CTL_ARCHIVE_KEY_PURPOSE, sealed) : NULL;
-	if (key == NULL) {
-		json_decref(order);
-		return NULL;
-	}
-	ctl_json_set(order, "key", json_string(key));
-	ctl_secret_free(key);
-	if (timeline != NULL)
+	order = archive != NULL ? ctl_archive_order(daemon, &copy) : NULL;
+	if (order != NULL && timeline != NULL)
 		ctl_json_set(order, "timeline", json_string(timeline));
 	return order;
 }

@@ -3,6 +3,7 @@
 #define CTL_ARCHIVE_PAST_H
 
 #include "control/daemon/runtime/daemon.h"
+#include "control/daemon/state/archive.h"
 
 struct ctl_past_log {
 	bool is_behind;	 /* the archive has not reached the time or the deletion; the rest is 0 */
@@ -17,6 +18,8 @@ struct ctl_past_log {
 	json_t *properties; /* a reference for the caller, or NULL */
 };
 
+/** The members that all orders to quorate-log share. NULL if this machine cannot unseal the key. */
+json_t *ctl_archive_order(const struct ctl_daemon *daemon, const struct ctl_state_archive *archive);
 /**
  * The members that every order for one log has: a new reference, with the archive key in clear.
  * @param timeline  NULL for the current one.
