@@ -46,15 +46,17 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 			call->answer, 409, "log-of-the-cluster", "leave it to its retention",
 			"logs whose names begin with '_' belong to the cluster itself");
 	}
-	if (wire_is_gateways_log(trim->log) && !ctl_gate_allows(call, CTL_RULE_GATEWAY, NULL))
+	if (wire_is_gateways_log(trim->log) && !ctl_gate_allows(call, CTL_RULE_GATEWAY, NULL)) {
 		return refuse(call, "the Kafka gateways need this log's records",
 			      "leave it to them");
+	}
 	if (dp_config_log(call->daemon->config, trim->log) == NULL &&
 	    !ctl_api_made_log(call, trim->log, NULL))
 		return ctl_api_no_log(call->answer, trim->log);
-	if ((trim->asked.before_offset == UNSET) == (trim->asked.before_ns == UNSET))
+	if ((trim->asked.before_offset == UNSET) == (trim->asked.before_ns == UNSET)) {
 		return refuse(call, "a trim needs one point",
 			      "give 'before_offset' or 'before_ns'");
+	}
 	if (trim->asked.before_ns != UNSET &&
 	    trim->asked.before_ns / QR_SECOND > (uint64_t)time(NULL) + SKEW_S)
 		return refuse(call, "that time is in the future", "give one that has passed");
