@@ -195,15 +195,22 @@ static void find_away(const struct ctl_cluster *cluster, struct ctl_findings *fi
 	}
 }
 
-static void find_unsupported(const struct ctl_member *member, struct ctl_findings *findings)
+/** Returns true if there is such a node. */
+static bool find_unsupported(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
-	if (member->is_unsupported) {
+	bool is_found = false;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (!cluster->members[i].is_unsupported)
+			continue;
 		ctl_findings_add(findings,
 				 "node %u runs a release before 0.5.0, which cannot serve beside "
 				 "this one; upgrade it as " QUORATE_DOCDIR
 				 "/operations/upgrading.md says",
-				 member->endpoint.node);
+				 cluster->members[i].endpoint.node);
+		is_found = true;
 	}
+	return is_found;
 }
 
 static void find_cut_off(const struct ctl_member *member, struct ctl_findings *findings)
@@ -810,13 +817,16 @@ static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings 
 
 void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
 {
+	bool judges_links;
+
 	*ret_findings = (struct ctl_findings){0};
-	for (uint32_t i = 0; i < cluster->member_count; i++)
-		find_unsupported(&cluster->members[i], ret_findings);
+	/* The other nodes ignore an unsupported one, which looks like a broken network. */
+	judges_links = !find_unsupported(cluster, ret_findings);
 	find_foreign(cluster, ret_findings);
 	find_away(cluster, ret_findings);
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		find_cut_off(&cluster->members[i], ret_findings);
+		if (judges_links)
+			find_cut_off(&cluster->members[i], ret_findings);
 		find_bad_disk(&cluster->members[i], ret_findings);
 	}
 	find_leaderless(cluster, ret_findings);
@@ -825,7 +835,8 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 	find_missing(cluster, ret_findings);
 	find_conditions(cluster, ret_findings);
 	find_non_voters(cluster, ret_findings);
-	ctl_health_find_followers(cluster, ret_findings);
+	if (judges_links)
+		ctl_health_find_followers(cluster, ret_findings);
 	find_diverged(cluster, ret_findings);
 	find_compactions(cluster, ret_findings);
 }

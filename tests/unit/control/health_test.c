@@ -239,6 +239,21 @@ static void a_replica_that_hears_no_leader_is_named(void **state)
 	expect_problem(""); /* it was heard a moment ago */
 }
 
+static void an_unsupported_release_is_no_broken_link(void **state)
+{
+	struct ctl_findings problems;
+
+	(void)state;
+	judge_follower(1, false, 0);
+	replicas[2].group.leader = 0;
+	cluster.members[2].has_health = cluster.members[2].is_unsupported = true;
+	cluster.members[2].cores[0].network = WIRE_NETWORK_CUT_OFF;
+	ctl_health_problems(&cluster, &problems);
+	assert_int_equal(problems.count, 1);
+	assert_non_null(strstr(problems.texts[0], "node 3 runs a release before 0.5.0"));
+	ctl_findings_fini(&problems);
+}
+
 static void who_removed_the_sockets_is_told_whom_to_restart(void **state)
 {
 	(void)state;
@@ -838,6 +853,7 @@ int main(void)
 		cmocka_unit_test_setup(a_node_that_starts_is_not_blamed_for_its_disk, set_up),
 		cmocka_unit_test_setup(a_replica_that_hears_no_leader_is_named, set_up),
 		cmocka_unit_test_setup(who_removed_the_sockets_is_told_whom_to_restart, set_up),
+		cmocka_unit_test_setup(an_unsupported_release_is_no_broken_link, set_up),
 		cmocka_unit_test_setup(one_cause_is_one_problem, set_up),
 		cmocka_unit_test_setup(a_replica_that_stands_still_is_named_with_its_lag, set_up),
 		cmocka_unit_test_setup(what_replicas_say_of_themselves_is_told, set_up),
