@@ -6,6 +6,7 @@
 
 #include "consensus/seal/alias.h"
 #include "control/recovery/archive/sealed.h"
+#include "dataplane/host/file.h"
 #include "dataplane/keys/keys.h"
 
 #include <fcntl.h>
@@ -56,25 +57,23 @@ static json_t *unseal(const struct archive_buffer *bytes, const struct seal_keyr
 static void write_file(const char *directory, const char *key_path, const struct seal_key *key,
 		       const json_t *access)
 {
-	int folder = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int fd = openat(folder, NAME ".tmp", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	char *text = json_dumps(access, JSON_COMPACT);
 	struct archive_buffer bytes = {0};
 	struct archive_stream stream;
+	char path[PATH_MAX];
+	struct dp_file file;
 
-	if (fd >= 0 && text != NULL) {
+	(void)snprintf(path, sizeof(path), "%s/" NAME, directory);
+	if (text != NULL && dp_file_begin(&file, path, 0600)) {
 		archive_buffer_add(&bytes, key_path, strlen(key_path) + 1);
 		archive_seal_begin(&stream, key, NAME, &bytes);
 		archive_seal(&stream, (struct qr_span){(uint8_t *)text, strlen(text)}, true,
 			     &bytes);
-		if (write(fd, bytes.data, bytes.size_bytes) == (ssize_t)bytes.size_bytes &&
-		    fsync(fd) == 0)
-			(void)renameat(folder, NAME ".tmp", folder, NAME);
+		(void)dp_file_end(&file, write(file.fd, bytes.data, bytes.size_bytes) ==
+						 (ssize_t)bytes.size_bytes);
 	}
 	archive_buffer_fini(&bytes);
 	free(text);
-	(void)close(fd);
-	(void)close(folder);
 }
 
 /** The backup may run in another working directory. Returns NULL if there is no such file. */

@@ -11,7 +11,6 @@
 
 #include "consensus/base/crc.h"
 #include "control/recovery/backup/input.h"
-#include "dataplane/host/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -24,7 +23,6 @@
 #define BUFFER_BYTES ((size_t)1 << 20)
 #define MEMORY_BYTES (TOOL_OUTPUT_BUFFERS * BUFFER_BYTES) /* a huge page, where there are some */
 #define FILE_MODE 0640
-#define TEMPORARY_SUFFIX ".tmp"
 
 static enum qr_error told(struct store_problem *problem, const char *name, int number)
 {
@@ -39,24 +37,7 @@ static enum qr_error told(struct store_problem *problem, const char *name, int n
 
 static const char *name_of(const struct tool_output *output)
 {
-	return output->path != NULL ? output->path : "standard output";
-}
-
-/** @return 0 or errno. */
-static int open_temporary(struct tool_output *output, const char *path)
-{
-	int length =
-		snprintf(output->temporary, sizeof(output->temporary), "%s" TEMPORARY_SUFFIX, path);
-
-	if (length < 0 || (size_t)length >= sizeof(output->temporary))
-		return ENAMETOOLONG;
-	output->fd = open(output->temporary, O_WRONLY | O_CREAT | O_TRUNC | O_DIRECT | O_CLOEXEC,
-			  FILE_MODE);
-	if (output->fd < 0 && errno == EINVAL) {
-		output->fd = open(output->temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC,
-				  FILE_MODE);
-	}
-	return output->fd < 0 ? errno : 0;
+	return output->file.path != NULL ? output->file.path : "standard output";
 }
 
 /** @return 0 or errno. */
@@ -93,10 +74,10 @@ static void *run(void *argument)
 		data = output->buffers[1 - output->filling];
 		(void)pthread_mutex_unlock(&output->lock);
 		/* An encrypted backup ends inside a block, which O_DIRECT cannot write. */
-		if (output->path != NULL && output->pending_bytes % QR_BLOCK_BYTES != 0)
-			(void)fcntl(output->fd, F_SETFL, 0);
+		if (output->file.path != NULL && output->pending_bytes % QR_BLOCK_BYTES != 0)
+			(void)fcntl(output->file.fd, F_SETFL, 0);
 		if (failed == 0)
-			failed = write_out(output->fd, data, output->pending_bytes);
+			failed = write_out(output->file.fd, data, output->pending_bytes);
 		(void)pthread_mutex_lock(&output->lock);
 		output->failed = failed;
 		output->pending_bytes = 0;
@@ -124,19 +105,19 @@ enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
 			       const struct seal_keyring *keys, struct store_problem *ret_problem)
 {
 	struct tool_output *output = ret_output;
-	int failed = 0;
+	int failed;
 
-	*output = (struct tool_output){
-		.fd = STDOUT_FILENO, .path = path, .is_sealed = keys->count != 0};
+	*output = (struct tool_output){.file.fd = STDOUT_FILENO, .is_sealed = keys->count != 0};
 	if (path == NULL && isatty(STDOUT_FILENO)) {
 		return store_problem_set(
 			ret_problem, QR_CONFIG,
 			"a backup is binary: send it to a file with -o FILE or > FILE");
 	}
-	if (path != NULL)
-		failed = open_temporary(output, path);
-	if (failed != 0)
-		return told(ret_problem, path, failed);
+	if (path != NULL) {
+		if (!dp_file_begin(&output->file, path, FILE_MODE))
+			return told(ret_problem, path, errno);
+		(void)fcntl(output->file.fd, F_SETFL, O_DIRECT); /* some file systems refuse it */
+	}
 	failed = start_thread(output);
 	if (failed == 0 && output->is_sealed) {
 		archive_seal_begin(&output->stream, &keys->keys[0], TOOL_SEALED_NAME,
@@ -145,10 +126,8 @@ enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
 	if (failed == 0)
 		return QR_OK;
 	free(output->memory);
-	if (path != NULL) {
-		(void)close(output->fd);
-		(void)unlink(output->temporary);
-	}
+	if (path != NULL)
+		(void)dp_file_end(&output->file, false);
 	return told(ret_problem, name_of(output), failed);
 }
 
@@ -252,16 +231,12 @@ enum qr_error tool_output_close(struct tool_output *output, bool whole,
 	archive_buffer_fini(&output->sealed);
 	stop_thread(output);
 	failed = output->failed;
-	if (output->path != NULL) {
-		if (whole && failed == 0 && fsync(output->fd) != 0)
-			failed = errno;
-		if (close(output->fd) != 0 && failed == 0)
-			failed = errno;
-		if (whole && failed == 0 && rename(output->temporary, output->path) != 0)
-			failed = errno;
-		if (!whole || failed != 0)
-			(void)unlink(output->temporary);
-		if (whole && failed == 0 && !dp_file_sync_name(output->path))
+	whole &= failed == 0;
+	if (output->file.path != NULL) {
+		bool is_durable =
+			dp_file_end(&output->file, whole) && dp_file_sync_name(output->file.path);
+
+		if (whole && !is_durable)
 			failed = errno;
 	}
 	return failed == 0 ? QR_OK : told(ret_problem, name_of(output), failed);

@@ -5,9 +5,9 @@
 #include "consensus/base/codec.h"
 #include "consensus/base/error.h"
 #include "control/recovery/archive/sealed.h"
+#include "dataplane/host/file.h"
 #include "storage/io/io.h"
 
-#include <limits.h>
 #include <pthread.h>
 
 #define TOOL_OUTPUT_BUFFERS 2
@@ -17,9 +17,7 @@
  * write, and what came of it, is under the lock.
  */
 struct tool_output {
-	int fd;
-	const char *path; /* NULL: standard output */
-	char temporary[PATH_MAX];
+	struct dp_file file; /* without a path, its descriptor is standard output */
 	uint8_t *memory;
 	uint8_t *buffers[TOOL_OUTPUT_BUFFERS]; /* whole blocks */
 	uint32_t filling;		       /* which of them */
