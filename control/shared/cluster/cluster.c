@@ -511,7 +511,6 @@ static int by_group_and_node(const void *left, const void *right)
 static void forget(struct ctl_cluster *cluster)
 {
 	cluster->replica_count = 0;
-	cluster->in_order = false;
 	for (uint32_t i = 0; i < cluster->member_count; i++)
 		cluster->members[i] = (struct ctl_member){.endpoint = cluster->members[i].endpoint};
 }
@@ -596,7 +595,6 @@ enum ctl_exit ctl_cluster_ask(struct ctl_cluster *cluster, qr_ns timeout)
 		qsort(cluster->replicas, cluster->replica_count, sizeof(*cluster->replicas),
 		      by_group_and_node);
 	}
-	cluster->in_order = true;
 	measure_lag(cluster, false);
 	if (error != QR_OK)
 		return CTL_EXIT_FAILED;
@@ -745,8 +743,7 @@ bool ctl_cluster_has_log(const struct ctl_cluster *cluster, const char *name)
 
 static uint32_t first_replica(const struct ctl_cluster *cluster, qr_group group)
 {
-	return QR_SEARCH(cluster->replicas, cluster->in_order ? cluster->replica_count : 0,
-			 group.group, group);
+	return QR_SEARCH(cluster->replicas, cluster->replica_count, group.group, group);
 }
 
 const struct ctl_replica *ctl_cluster_next(const struct ctl_cluster *cluster, qr_group group,
@@ -755,15 +752,9 @@ const struct ctl_replica *ctl_cluster_next(const struct ctl_cluster *cluster, qr
 	uint32_t at = after != NULL ? (uint32_t)(after - cluster->replicas) + 1
 				    : first_replica(cluster, group);
 
-	while (at < cluster->replica_count) {
-		const struct ctl_replica *replica = &cluster->replicas[at++];
-
-		if (replica->group.group == group)
-			return replica;
-		if (cluster->in_order)
-			break;
-	}
-	return NULL;
+	return at < cluster->replica_count && cluster->replicas[at].group.group == group
+		       ? &cluster->replicas[at]
+		       : NULL;
 }
 
 const struct ctl_replica *ctl_cluster_replica(const struct ctl_cluster *cluster, qr_group group,

@@ -67,8 +67,7 @@ struct ctl_cluster {
 	uint64_t version; /* of that description */
 	uint32_t replica_count;
 	uint32_t replica_room;
-	struct ctl_replica *replicas; /* by partition, then by node, once asked: */
-	bool in_order;
+	struct ctl_replica *replicas; /* ascending by group, then by node */
 	uint32_t sync_count;
 	struct ctl_group_sync *syncs; /* ascending by group; NULL before the first look */
 };

@@ -372,7 +372,6 @@ static void see(struct ctl_watch *watch, struct ctl_picture *picture)
 	}
 	cluster->replicas = ctl_heap_take((size_t)NODES * (count + 1), sizeof(*cluster->replicas));
 	cluster->partitions = ctl_heap_take(count, sizeof(*cluster->partitions));
-	cluster->in_order = true;
 	add_replicas(cluster, 0, &control, up);
 	picture->members.views = ctl_heap_take(count, sizeof(struct ctl_member_view));
 	picture->members.count = count;

@@ -450,12 +450,14 @@ struct ctl_picture *stage_picture(void)
 	cluster->replicas = ctl_heap_take((size_t)stage.group_count * cluster->member_count,
 					  sizeof(*cluster->replicas));
 	picture->members.views = ctl_heap_take(stage.group_count, sizeof(struct ctl_member_view));
-	cluster->in_order = true;
-	for (uint32_t i = 0; i < groups; i++) {
+	for (uint32_t i = 0; i < groups; i++)
 		ctl_cluster_add(cluster, &stage.groups[i].partition);
-		cluster->in_order &= i == 0 || stage.groups[i - 1].partition.group <
-						       stage.groups[i].partition.group;
-		see_replicas(&stage.groups[i], cluster);
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct stage_group *group = stage.groups;
+
+		while (group->partition.group != cluster->partitions[i].group)
+			group++;
+		see_replicas(group, cluster);
 	}
 	for (uint32_t i = 0; i < groups; i++)
 		see_view(&stage.groups[i], cluster, &picture->members.views[i]);
