@@ -5,29 +5,18 @@
 
 #include "consensus/wire/client.h"
 
-static const char *kind_name(enum qr_entry_kind kind)
-{
-	switch (kind) {
-	case QR_ENTRY_DATA:
-		return "data";
-	case QR_ENTRY_NOOP:
-		return "noop";
-	case QR_ENTRY_CONFIGURATION:
-		return "configuration";
-	case QR_ENTRY_SESSION:
-		return "session";
-	case QR_ENTRY_TRIM:
-		return "trim";
-	case QR_ENTRY_CLOSE:
-		return "close";
-	case QR_ENTRY_CURSOR:
-		return "cursor";
-	case QR_ENTRY_SPILL:
-		return "spill";
-	default:
-		return "unknown";
-	}
-}
+static const char *const kind_names[] = {
+	[QR_ENTRY_DATA] = "data",
+	[QR_ENTRY_NOOP] = "noop",
+	[QR_ENTRY_CONFIGURATION] = "configuration",
+	[QR_ENTRY_SESSION] = "session",
+	[QR_ENTRY_TRIM] = "trim",
+	[QR_ENTRY_CLOSE] = "close",
+	[QR_ENTRY_CURSOR] = "cursor",
+	[QR_ENTRY_SPILL] = "spill",
+};
+_Static_assert(sizeof(kind_names) / sizeof(kind_names[0]) == QR_ENTRY_KIND_MAX + 1,
+	       "one name for each kind that store_entry_decode accepts");
 
 /** @param bytes  header and payload. */
 static bool has_attributes(const struct store_entry *entry, struct qr_span bytes)
@@ -57,20 +46,12 @@ static void print_entry(const struct store_entry *entry, struct qr_span bytes, b
 			  : "%llu term=%llu %s block=%llu+%u bytes=%u offset=%llu+%u commit=%llu "
 			    "time=%llu crc=%08x chain=%016llx%s\n",
 		     (unsigned long long)entry->index, (unsigned long long)entry->term,
-		     kind_name(entry->kind), (unsigned long long)entry->block, entry->blocks,
+		     kind_names[entry->kind], (unsigned long long)entry->block, entry->blocks,
 		     entry->payload_bytes, (unsigned long long)entry->first_offset,
 		     entry->record_count, (unsigned long long)entry->commit,
 		     (unsigned long long)entry->time_ns, entry->payload_crc,
 		     (unsigned long long)entry->chain,
 		     has_attributes(entry, bytes) ? attributes : "");
-}
-
-/** What was asked for has been given up. */
-static void tell_start(const struct tool_directory *directory, const struct tool_options *options,
-		       qr_index first)
-{
-	tool_complain("%s: group %u begins at entry %llu: entry %llu is gone", directory->path,
-		      options->group, (unsigned long long)first, (unsigned long long)options->from);
 }
 
 static int dump_group(const struct tool_directory *directory, const struct tool_options *options)
@@ -88,8 +69,12 @@ static int dump_group(const struct tool_directory *directory, const struct tool_
 		return TOOL_FAIL("%s", problem.text);
 	while ((options->count == 0 || printed < options->count) &&
 	       (error = tool_replica_next(&replica, &entry, &bytes)) == QR_OK) {
-		if (replica.entries == 1 && options->from != 0 && options->from < entry.index)
-			tell_start(directory, options, entry.index);
+		if (replica.entries == 1 && options->from != 0 && options->from < entry.index) {
+			tool_complain("%s: group %u begins at entry %llu: entry %llu is gone",
+				      directory->path, options->group,
+				      (unsigned long long)entry.index,
+				      (unsigned long long)options->from);
+		}
 		if (entry.index < options->from)
 			continue;
 		print_entry(&entry, bytes, options->json);
@@ -113,12 +98,9 @@ int tool_dump(const struct tool_options *options)
 	}
 	if (tool_directory_open(options->operands[0], false, &directory, &problem) != QR_OK)
 		return TOOL_FAIL("%s", problem.text);
-	if (tool_directory_has(&directory, options->group)) {
-		status = dump_group(&directory, options);
-	} else {
-		tool_complain("no such group in this directory");
-		status = TOOL_FAILED;
-	}
+	status = tool_directory_has(&directory, options->group)
+			 ? dump_group(&directory, options)
+			 : TOOL_FAIL("no such group in this directory");
 	tool_directory_close(&directory);
 	return status;
 }

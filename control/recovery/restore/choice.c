@@ -89,11 +89,9 @@ static void note_snapshot(struct reading *reading, const struct store_snapshot *
 static void note_entry(struct reading *reading, const struct store_entry *entry,
 		       const uint8_t *bytes)
 {
-	const struct qr_span payload = {bytes + STORE_ENTRY_HEADER_BYTES, entry->payload_bytes};
-
 	(void)tool_members_read_entry(&reading->configuration, entry, bytes);
 	if (entry->kind == QR_ENTRY_SESSION)
-		note_changes(reading, payload);
+		note_changes(reading, tool_payload(entry, bytes));
 }
 
 qr_nodes tool_choice_members(const struct store_backup_item *item, const uint8_t *bytes)

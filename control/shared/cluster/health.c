@@ -236,26 +236,24 @@ static const char *some(qr_nodes nodes)
 static void find_unknown(const struct wire_partition *partition, qr_nodes present, qr_nodes lost,
 			 struct ctl_findings *findings)
 {
-	struct ctl_nodes_text away = ctl_units_nodes(partition->replicas & ~present);
+	qr_nodes away = partition->replicas & ~present;
 
-	if ((partition->replicas & ~present) == 0 && lost != 0) {
+	if (away != 0) {
+		ctl_findings_add(findings,
+				 "%s/%u has no leader: none of its members answers; start %s %s",
+				 partition->name, partition->partition, some(away),
+				 ctl_units_nodes(away).text);
+	} else if (lost != 0) {
 		ctl_findings_add(findings,
 				 "%s/%u has no leader: it was lost on node %s, and no other node "
-				 "has it; mount "
-				 "the disk there, or restore the log from a backup",
+				 "has it; mount the disk there, or restore the log from a backup",
 				 partition->name, partition->partition, ctl_units_nodes(lost).text);
-		return;
-	}
-	if ((partition->replicas & ~present) == 0) {
+	} else {
 		ctl_findings_add(findings,
 				 "%s/%u has no leader: its nodes answer, and have not opened it "
 				 "yet; try again",
 				 partition->name, partition->partition);
-		return;
 	}
-	ctl_findings_add(findings, "%s/%u has no leader: none of its members answers; start %s %s",
-			 partition->name, partition->partition,
-			 some(partition->replicas & ~present), away.text);
 }
 
 /**
@@ -314,7 +312,6 @@ static bool find_lone_founder(const struct ctl_cluster *cluster,
 {
 	const struct ctl_replica *replica;
 	qr_nodes hosts = partition->replicas;
-	struct ctl_nodes_text nodes;
 	qr_nodes awaited;
 	qr_node node;
 
@@ -331,13 +328,13 @@ static bool find_lone_founder(const struct ctl_cluster *cluster,
 				 partition->name, partition->partition);
 		return true;
 	}
-	nodes = ctl_units_nodes(awaited);
 	ctl_findings_add(
 		findings,
 		"%s/%u is on node %u alone, whose directory is empty: whether it was lost is known "
 		"when node %u has heard from %s %s; start quorated there, or, if no node of this "
 		"cluster has ever served, restart node %u with --new-cluster",
-		partition->name, partition->partition, node, node, some(awaited), nodes.text, node);
+		partition->name, partition->partition, node, node, some(awaited),
+		ctl_units_nodes(awaited).text, node);
 	return true;
 }
 
@@ -346,7 +343,6 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 			  struct ctl_findings *findings)
 {
 	qr_nodes awaited = awaited_founders(cluster, partition->group);
-	struct ctl_nodes_text nodes;
 
 	if (awaited == 0)
 		return false;
@@ -358,14 +354,14 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 				 partition->name, partition->partition);
 		return true;
 	}
-	nodes = ctl_units_nodes(awaited);
 	ctl_findings_add(
 		findings,
 		"%s/%u has no leader: it is new where it was started, and it is not known whether "
 		"%s "
 		"%s had it before; start quorated there, or, if no node of this cluster has ever "
 		"served, restart one of the others with --new-cluster",
-		partition->name, partition->partition, some(awaited), nodes.text);
+		partition->name, partition->partition, some(awaited),
+		ctl_units_nodes(awaited).text);
 	return true;
 }
 

@@ -213,9 +213,8 @@ static void take_config(struct ctl_target *target, const struct dp_config *confi
 			.ip = node->host_ip,
 		};
 		target->has_names |= node->named != 0;
-		ctl_heap_add(&target->hosts, "%s%s", i != 0 ? "," : "",
-			     dp_config_endpoint(node, "host").text);
 	}
+	target->hosts = dp_config_endpoints(config);
 	target->endpoints = target->has_names ? target->hosts : NULL;
 }
 

@@ -141,7 +141,6 @@ void kafka_position_remove(struct kafka_position *position)
 
 	drop_row(group, (uint32_t)(position - group->positions));
 	kafka_group_changed(group);
-	kafka_group_activate(group);
 }
 
 void kafka_positions_fini(struct kafka_group *group)
