@@ -294,7 +294,8 @@ def groups(run):
   run.create(2)
   run.ask("Produce", TransactionalId=None, Records=batch(*[b""] * 10))
   run.ask("FindCoordinator", CoordinatorKeys=[run.name])
-  run.ask("OffsetFetch", "before the first commit", PartitionIndexes=[0])
+  for group in (run.name, "missing"):  # a coordinator that is still loading delays this request, but accepts any Heartbeat
+    run.ask("OffsetFetch", "before the first commit", GroupId=group, PartitionIndexes=[0])
   choose, members, generation = run.random.choice, [], -1
   run.fields.update(SessionTimeoutMs=600000, RebalanceTimeoutMs=600000, ProtocolType="test", ProtocolName="range", GroupsNames=[run.name],
                     Protocols=[{"Name": "range", "Metadata": b"wish"}], PartitionIndexes=[0, 1, 2])
