@@ -422,11 +422,10 @@ static qr_ns run_program(struct program *program)
 	dp_transactor_turn(&program->transactor, world->now_ns);
 	if (program->is_transacting && program->transactor.phase == DP_TRANSACTOR_IDLE)
 		return 0;
-	return qr_earlier(
-		qr_earlier(instance->due_ns, dp_transactor_deadline(&program->transactor)),
-		world->now_ns < program->stalled_until_ns ? program->stalled_until_ns
-		: run->is_quiet				  ? UINT64_MAX
-							  : program->submit_ns);
+	return qr_earlier(qr_earlier(instance->due_ns, program->transactor.due_ns),
+			  world->now_ns < program->stalled_until_ns ? program->stalled_until_ns
+			  : run->is_quiet			    ? UINT64_MAX
+								    : program->submit_ns);
 }
 
 /* ---- the clients; the linker dictates the names ---- */

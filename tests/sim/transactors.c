@@ -341,8 +341,7 @@ qr_ns sim_transactor_turn(struct sim_world *world, struct sim_client *client)
 	    world->oracle.transaction_count != 0 && sim_percent(world, 3))
 		ask_outcome(world, client);
 	note_outcome(world, transactor);
-	next_ns = qr_earlier(dp_transactor_deadline(machine),
-			     dp_resolution_deadline(&transactor->question));
+	next_ns = qr_earlier(machine->due_ns, dp_resolution_deadline(&transactor->question));
 	return is_choosing(world, transactor) ? qr_earlier(next_ns, transactor->step_at_ns)
 					      : next_ns;
 }

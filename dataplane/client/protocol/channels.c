@@ -190,8 +190,7 @@ void dp_destination_greet(struct dp_channels *channels, struct dp_destination *d
 		destination->greets = channels->serial;
 		destination->backoff_ns = HELLO_FIRST_NS;
 	}
-	if (destination->hello_ns < channels->due_ns)
-		channels->due_ns = destination->hello_ns;
+	channels->due_ns = qr_earlier(channels->due_ns, destination->hello_ns);
 }
 
 static size_t finish_open(uint8_t *datagram, size_t size_bytes, const struct wire_header *header)

@@ -173,9 +173,7 @@ static uint32_t wait_ms_of(const struct dp_fetcher *fetcher, qr_ns now_ns)
 
 static qr_ns answer_time_ns(const struct dp_fetcher *fetcher)
 {
-	qr_ns floor_ns = fetcher->client->read_rto_floor_ns;
-
-	return fetcher->route.rto > floor_ns ? fetcher->route.rto : floor_ns;
+	return qr_later(fetcher->route.rto, fetcher->client->read_rto_floor_ns);
 }
 
 static bool is_lender(const struct dp_fetcher *fetcher, qr_node node)
@@ -450,8 +448,7 @@ static void note_current(struct dp_fetcher *fetcher, const struct wire_records *
 		may_be_held = false;
 	}
 	fetcher->committed = records->committed;
-	if (fetcher->known_end < records->committed)
-		fetcher->known_end = records->committed;
+	fetcher->known_end = qr_later(fetcher->known_end, records->committed);
 	if (fetcher->first_slice && rtt_ns < (qr_ns)fetcher->config.wait_ms * 1000000u) {
 		/* A wait for records is no round trip, and would delay leaving a dead replica. */
 		if (!may_be_held || rtt_ns < fetcher->route.rtt.smoothed)
@@ -483,8 +480,7 @@ static void note_base(struct dp_fetcher *fetcher, const struct wire_records *rec
 	if (records->kind < WIRE_CHUNK_BASE || end <= fetcher->base_end)
 		return;
 	fetcher->base_end = end;
-	if (fetcher->known_end < end)
-		fetcher->known_end = end;
+	fetcher->known_end = qr_later(fetcher->known_end, end);
 	if (fetcher->config.until_is_end && fetcher->config.until < end)
 		fetcher->config.until = end;
 }

@@ -119,10 +119,9 @@ static qr_ns patience(const struct dp_client *client, const struct dp_flow *flow
 {
 	uint32_t doublings = flow->pings > SILENT_PINGS ? flow->pings - SILENT_PINGS : 0;
 	qr_ns usual_ns = dp_rtt_timeout(client, &flow->rtt);
-	qr_ns slower_ns = qr_earlier(usual_ns << (doublings < 8 ? doublings : 8),
-				     client->config.backoff_max_ns);
+	qr_ns slower_ns = usual_ns << qr_earlier(doublings, 8);
 
-	return usual_ns > slower_ns ? usual_ns : slower_ns;
+	return qr_later(usual_ns, qr_earlier(slower_ns, client->config.backoff_max_ns));
 }
 
 /** Give the next serial to a datagram that leaves now. */

@@ -51,12 +51,15 @@ static void note_leader(struct dp_partition_claim *claim, qr_node leader)
 	claim->replicas |= qr_nodes_of(leader);
 }
 
-static struct dp_question question_for(const struct dp_partition_claim *claim)
+static struct dp_question question_for(const struct dp_partition_claim *claim,
+				       dp_answer_fn on_answer, void *context)
 {
 	return (struct dp_question){.group = claim->group,
 				    .replicas = claim->replicas,
 				    .node = claim->leader,
-				    .timeout_ns = claim->member->config.timeout_ns};
+				    .timeout_ns = claim->member->config.timeout_ns,
+				    .on_answer = on_answer,
+				    .context = context};
 }
 
 /* ---- cursors ---- */
@@ -143,7 +146,7 @@ static bool wants_question(const struct dp_partition_claim *claim, qr_ns now_ns)
 static enum qr_error ask_cursor(struct dp_partition_claim *claim)
 {
 	const struct dp_member *member = claim->member;
-	struct dp_question question = question_for(claim);
+	struct dp_question question = question_for(claim, on_cursor, claim);
 	struct wire_cursor request = {
 		.op = claim->seen != 0 ? WIRE_CURSOR_SET : WIRE_CURSOR_GET,
 		.seen = claim->seen,
@@ -153,8 +156,6 @@ static enum qr_error ask_cursor(struct dp_partition_claim *claim)
 
 	QR_ASSERT(claim->state != DP_CLAIM_NONE);
 	QR_ASSERT(member->questions < QUESTIONS_MAX);
-	question.on_answer = on_cursor;
-	question.context = claim;
 	question.time_ns = member->config.since_ns;
 	if (claim->state == DP_CLAIM_WANTED && claim->lacks_offset)
 		return dp_client_ask_time(member->client, &question);
@@ -222,15 +223,13 @@ static void on_assignment(void *context, const struct dp_answer *answer)
 static enum qr_error beat(struct dp_member *member, const struct wire_share *held, bool leaves,
 			  qr_ns now_ns)
 {
-	struct dp_question question = question_for(&member->claims[0]);
+	struct dp_question question = question_for(&member->claims[0], on_assignment, member);
 	struct wire_heartbeat heartbeat = {.member = member->id,
 					   .lease_ms = leaves ? 0 : member->config.lease_ms,
 					   .partitions = (uint16_t)member->partitions,
 					   .held = *held};
 	enum qr_error error;
 
-	question.on_answer = on_assignment;
-	question.context = member;
 	memcpy(heartbeat.name, member->config.name, sizeof(heartbeat.name));
 	error = dp_client_ask_heartbeat(member->client, &question, &heartbeat);
 	if (error != QR_OK)
@@ -268,11 +267,9 @@ static void on_look(void *context, const struct dp_answer *answer)
 /** This question takes the place of a heartbeat. Returns false if the client has no room. */
 static bool look(struct dp_member *member)
 {
-	struct dp_question question = question_for(&member->claims[0]);
+	struct dp_question question = question_for(&member->claims[0], on_look, member);
 	struct wire_cursor request = {.op = WIRE_CURSOR_GET};
 
-	question.on_answer = on_look;
-	question.context = member;
 	memcpy(request.name, member->config.name, sizeof(request.name));
 	member->is_beating = dp_client_ask_cursor(member->client, &question, &request) == QR_OK;
 	return member->is_beating;

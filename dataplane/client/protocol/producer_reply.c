@@ -196,13 +196,11 @@ static qr_ns patience(const struct dp_producer *producer)
 {
 	const struct dp_leader_route *route = &producer->route;
 	qr_ns most = producer->client->config.retransmit_max_ns;
-	qr_ns spread = 4 * route->rtt.variation;
-	qr_ns patience = route->rtt.smoothed +
-			 (spread > route->rtt.smoothed / 4 ? spread : route->rtt.smoothed / 4);
+	qr_ns spread = qr_later(4 * route->rtt.variation, route->rtt.smoothed / 4);
 
 	if (route->rtt.smoothed == 0)
 		return route->rto;
-	return patience < most ? patience : most;
+	return qr_earlier(route->rtt.smoothed + spread, most);
 }
 
 /** @param was_confirmed  before this reply: more than a probe was in flight. */
@@ -316,8 +314,7 @@ static void refused(struct dp_producer *producer, qr_node from,
 	    dp_producer_chunk(producer, number)->kind >= WIRE_CHUNK_ATTRIBUTED) {
 		stop_before(producer, number, QR_UNSUPPORTED);
 	} else if (reply->status == QR_CONFLICT || reply->status == QR_FENCED) {
-		if (reply->refusal.end > producer->known_end)
-			producer->known_end = reply->refusal.end;
+		producer->known_end = qr_later(producer->known_end, reply->refusal.end);
 		stop_before(producer, number, reply->status);
 	} else if (reply->status == QR_EXPIRED && producer->config.transactor == 0 &&
 		   is_not_in_log(producer, reply->refusal.quiet_us)) {

@@ -48,10 +48,8 @@ void dp_producer_rewind(struct dp_producer *producer, uint64_t number, bool lost
 	producer->wants_query = false;
 	if (lost && window_bytes != UINT32_MAX) {
 		producer->allowed_bytes /= 2;
-		if (producer->allowed_bytes < floor_bytes) {
-			producer->allowed_bytes =
-				floor_bytes < window_bytes ? floor_bytes : window_bytes;
-		}
+		if (producer->allowed_bytes < floor_bytes)
+			producer->allowed_bytes = (uint32_t)qr_earlier(floor_bytes, window_bytes);
 	}
 }
 
@@ -351,8 +349,7 @@ static qr_ns expires_at(const struct dp_producer *producer)
 	} else if (producer->state == DP_PRODUCER_OPENING && producer->created_ns != 0) {
 		since = producer->created_ns;
 	}
-	if (since < producer->throttled_ns)
-		since = producer->throttled_ns;
+	since = qr_later(since, producer->throttled_ns);
 	return since == DP_NEVER ? DP_NEVER : since + producer->config.timeout_ns;
 }
 
@@ -463,8 +460,7 @@ qr_ns dp_producer_deadline(const struct dp_producer *producer)
 			? route->timer_at == 0
 			: producer->next < producer->closed || producer->open_count != 0;
 	qr_ns deadline = expires_at(producer);
-	qr_ns may_send =
-		route->hold_until > producer->pace_until ? route->hold_until : producer->pace_until;
+	qr_ns may_send = qr_later(route->hold_until, producer->pace_until);
 
 	if (producer->state == DP_PRODUCER_ENDED)
 		return DP_NEVER;

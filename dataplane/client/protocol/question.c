@@ -11,10 +11,14 @@
 #define REFUSED_NS 1000000000u /* when a seed has refused, the others have so long */
 #define REFRESH_NS 1000000000u /* then somebody else is asked */
 
-/** Returns NULL if too many questions are under way. */
-static struct dp_pending *start(struct dp_client *client, enum wire_type type,
-				const struct dp_question *question)
+/**
+ * @param details  the type, and the fields that only this kind of question has.
+ * Errors: QR_AGAIN  too many questions are under way.
+ */
+static enum qr_error start(struct dp_client *client, const struct dp_question *question,
+			   const struct dp_pending *details)
 {
+	enum wire_type type = details->type;
 	bool is_groupless = type == WIRE_DESCRIBE || type == WIRE_STATUS ||
 			    type == WIRE_UNDECIDED || client->config.direct_max != 0;
 	uint32_t slot_count = type == WIRE_STATUS ? DP_PENDING_MAX : DP_CLIENT_REQUESTS_MAX;
@@ -30,110 +34,85 @@ static struct dp_pending *start(struct dp_client *client, enum wire_type type,
 			break;
 	}
 	if (slot == slot_count)
-		return NULL;
+		return QR_AGAIN;
 	if (slot >= client->pending_end)
 		client->pending_end = slot + 1;
-	*pending = (struct dp_pending){
-		.used = true,
-		.type = type,
-		.request = ++client->serial << DP_SLOT_BITS | (DP_CLIENT_FETCHERS_MAX + slot) |
-			   (question->search.undecided ? WIRE_REQUEST_UNCOMMITTED : 0),
-		.question = *question,
-		.cursor = client->describe_cursor,
-	};
+	*pending = *details;
+	pending->used = true;
+	pending->request = ++client->serial << DP_SLOT_BITS | (DP_CLIENT_FETCHERS_MAX + slot) |
+			   (question->search.undecided ? WIRE_REQUEST_UNCOMMITTED : 0);
+	pending->question = *question;
+	pending->cursor = client->describe_cursor;
 	dp_route_init(client, &pending->route, question->group,
 		      is_groupless ? (qr_nodes)2 : question->replicas, question->node);
 	pending->route.is_groupless = is_groupless;
-	return pending;
+	return QR_OK;
 }
 
 enum qr_error dp_client_ask_describe(struct dp_client *client, const struct dp_question *question)
 {
-	return start(client, WIRE_DESCRIBE, question) != NULL ? QR_OK : QR_AGAIN;
+	return start(client, question, &(struct dp_pending){.type = WIRE_DESCRIBE});
 }
 
 enum qr_error dp_client_ask_tail(struct dp_client *client, const struct dp_question *question)
 {
-	return start(client, WIRE_TAIL, question) != NULL ? QR_OK : QR_AGAIN;
+	return start(client, question, &(struct dp_pending){.type = WIRE_TAIL});
 }
 
 enum qr_error dp_client_ask_status(struct dp_client *client, const struct dp_question *question)
 {
 	QR_ASSERT(question->node != 0 && question->node <= QR_NODE_MAX);
-	return start(client, WIRE_STATUS, question) != NULL ? QR_OK : QR_AGAIN;
+	return start(client, question, &(struct dp_pending){.type = WIRE_STATUS});
 }
 
 enum qr_error dp_client_ask_time(struct dp_client *client, const struct dp_question *question)
 {
-	struct dp_pending *pending = start(client, WIRE_TAIL, question);
+	struct dp_question searching = *question;
 
-	if (pending == NULL)
-		return QR_AGAIN;
-	pending->searches = true;
-	pending->question.search = (struct wire_search){
-		.is_present = question->time_ns == DP_TIME_END, .time_ms = UINT64_MAX};
-	return QR_OK;
+	searching.search = (struct wire_search){.is_present = question->time_ns == DP_TIME_END,
+						.time_ms = UINT64_MAX,
+						.undecided = question->search.undecided};
+	return start(client, &searching, &(struct dp_pending){.type = WIRE_TAIL, .searches = true});
 }
 
 enum qr_error dp_client_ask_time_of(struct dp_client *client, const struct dp_question *question,
 				    qr_offset offset)
 {
-	struct dp_pending *pending = start(client, WIRE_READ, question);
+	const struct dp_search search = {.low = offset, .high = offset + 1, .may_lack_time = true};
 
-	if (pending == NULL)
-		return QR_AGAIN;
-	pending->search =
-		(struct dp_search){.low = offset, .high = offset + 1, .may_lack_time = true};
-	return QR_OK;
+	return start(client, question, &(struct dp_pending){.type = WIRE_READ, .search = search});
 }
 
 enum qr_error dp_client_ask_cursor(struct dp_client *client, const struct dp_question *question,
 				   const struct wire_cursor *request)
 {
-	struct dp_pending *pending = start(client, WIRE_CURSOR, question);
-
-	if (pending == NULL)
-		return QR_AGAIN;
-	pending->cursor_request = *request;
-	pending->cursor_request.request = pending->request;
-	return QR_OK;
+	return start(client, question,
+		     &(struct dp_pending){.type = WIRE_CURSOR, .cursor_request = *request});
 }
 
 enum qr_error dp_client_ask_heartbeat(struct dp_client *client, const struct dp_question *question,
 				      const struct wire_heartbeat *heartbeat)
 {
-	struct dp_pending *pending = start(client, WIRE_HEARTBEAT, question);
-
-	if (pending == NULL)
-		return QR_AGAIN;
-	pending->heartbeat = *heartbeat;
-	pending->heartbeat.request = pending->request;
-	return QR_OK;
+	return start(client, question,
+		     &(struct dp_pending){.type = WIRE_HEARTBEAT, .heartbeat = *heartbeat});
 }
 
 enum qr_error dp_client_ask_campaign(struct dp_client *client, const struct dp_question *question,
 				     const struct wire_campaign *campaign, qr_ns run_until_ns)
 {
-	struct dp_pending *pending = start(client, WIRE_TAIL, question);
-
-	if (pending == NULL)
-		return QR_AGAIN;
-	pending->campaigns = true;
-	pending->campaign = *campaign;
-	pending->run_until_ns = run_until_ns;
-	return QR_OK;
+	return start(client, question,
+		     &(struct dp_pending){.type = WIRE_TAIL,
+					  .campaigns = true,
+					  .campaign = *campaign,
+					  .run_until_ns = run_until_ns});
 }
 
 enum qr_error dp_client_ask_trim(struct dp_client *client, const struct dp_question *question,
 				 qr_offset before)
 {
-	struct dp_pending *pending = start(client, WIRE_MEMBERS, question);
+	const struct wire_members trim = {.op = WIRE_MEMBERS_TRIM, .known = before};
 
-	if (pending == NULL)
-		return QR_AGAIN;
-	pending->members = (struct wire_members){
-		.request = pending->request, .op = WIRE_MEMBERS_TRIM, .known = before};
-	return QR_OK;
+	return start(client, question, &(struct dp_pending){.type = WIRE_MEMBERS, .members = trim});
 }
 
 static qr_nodes known_nodes(const struct dp_client *client)
@@ -149,7 +128,6 @@ enum qr_error dp_client_ask_step(struct dp_client *client, const struct dp_quest
 				 const struct wire_step *step)
 {
 	struct dp_question located = *question;
-	struct dp_pending *pending;
 
 	if (client->locate != NULL)
 		located.replicas = client->locate(client->locate_context, question->group);
@@ -157,23 +135,18 @@ enum qr_error dp_client_ask_step(struct dp_client *client, const struct dp_quest
 		located.replicas = known_nodes(client);
 	if (located.node == 0) /* or else each step would wait for a first replica that is down */
 		located.node = client->step_leaders[question->group % DP_BUCKETS];
-	pending = located.replicas != 0 ? start(client, WIRE_STEP, &located) : NULL;
-	if (pending == NULL)
+	if (located.replicas == 0)
 		return QR_AGAIN;
-	pending->step = *step;
-	pending->step.request = pending->request;
-	return QR_OK;
+	return start(client, &located, &(struct dp_pending){.type = WIRE_STEP, .step = *step});
 }
 
 enum qr_error dp_client_ask_undecided(struct dp_client *client, const struct dp_question *question,
 				      bool is_overdue)
 {
-	struct dp_pending *pending = start(client, WIRE_UNDECIDED, question);
+	const struct wire_undecided page = {.is_overdue = is_overdue, .skip = question->first};
 
-	if (pending == NULL)
-		return QR_AGAIN;
-	pending->undecided = (struct wire_undecided){pending->request, is_overdue, question->first};
-	return QR_OK;
+	return start(client, question,
+		     &(struct dp_pending){.type = WIRE_UNDECIDED, .undecided = page});
 }
 
 enum qr_error dp_client_ask_direct(struct dp_client *client, struct dp_ask *ask,
@@ -185,21 +158,17 @@ enum qr_error dp_client_ask_direct(struct dp_client *client, struct dp_ask *ask,
 					     .timeout_ns = DP_NEVER / 2,
 					     .on_answer = on_answer,
 					     .context = ask};
-	struct dp_pending *pending = start(client, ask->type, &question);
+	struct dp_pending details = {.type = ask->type,
+				     .place = {ask->ip, ask->port},
+				     .confirms_level = ask->confirms_level};
 
 	QR_ASSERT(client->config.direct_max != 0);
-	if (pending == NULL)
-		return QR_AGAIN;
-	pending->place = (struct dp_place){ask->ip, ask->port};
-	pending->confirms_level = ask->confirms_level;
 	if (ask->type == WIRE_PATH) {
-		pending->path = ask->path;
-		pending->path.request = pending->request;
+		details.path = ask->path;
 	} else {
-		pending->members = ask->members;
-		pending->members.request = pending->request;
+		details.members = ask->members;
 	}
-	return QR_OK;
+	return start(client, &question, &details);
 }
 
 void dp_client_cancel(struct dp_client *client, const void *context)
@@ -227,7 +196,7 @@ void dp_client_refresh_nodes(struct dp_client *client, qr_node node)
 					     .context = client};
 
 	if (!client->is_refreshing_nodes && client->config.direct_max == 0)
-		client->is_refreshing_nodes = start(client, WIRE_DESCRIBE, &question) != NULL;
+		client->is_refreshing_nodes = dp_client_ask_describe(client, &question) == QR_OK;
 }
 
 /* ---- asking ---- */
@@ -262,7 +231,7 @@ static bool choose(const struct dp_client *client, struct dp_pending *pending, q
 	return false;
 }
 
-static void put(struct qr_writer *writer, const struct dp_pending *pending)
+static void put(struct qr_writer *writer, struct dp_pending *pending)
 {
 	const struct wire_describe describe = {pending->request, pending->question.first};
 	const struct wire_status status = {pending->request, pending->question.first};
@@ -277,18 +246,24 @@ static void put(struct qr_writer *writer, const struct dp_pending *pending)
 								    WIRE_LEVEL_NEWEST, 0});
 		}
 	} else if (pending->type == WIRE_PATH) {
+		pending->path.request = pending->request;
 		wire_put_path(writer, &pending->path);
 	} else if (pending->type == WIRE_READ) {
 		dp_search_put(writer, pending);
 	} else if (pending->type == WIRE_CURSOR) {
+		pending->cursor_request.request = pending->request;
 		wire_put_cursor(writer, pending->question.group, &pending->cursor_request);
 	} else if (pending->type == WIRE_HEARTBEAT) {
+		pending->heartbeat.request = pending->request;
 		wire_put_heartbeat(writer, pending->question.group, &pending->heartbeat);
 	} else if (pending->type == WIRE_STEP) {
+		pending->step.request = pending->request;
 		wire_put_step(writer, pending->question.group, &pending->step);
 	} else if (pending->type == WIRE_UNDECIDED) {
+		pending->undecided.request = pending->request;
 		wire_put_undecided(writer, &pending->undecided);
 	} else if (pending->type == WIRE_MEMBERS) {
+		pending->members.request = pending->request;
 		wire_put_members(writer, pending->question.group, &pending->members);
 	} else {
 		wire_put_tail(writer, pending->question.group, &tail);

@@ -20,12 +20,8 @@
 
 static void clamp(struct dp_read_window *window)
 {
-	uint64_t *bytes = &window->cubic.window_bytes;
-
-	if (*bytes < FLOOR_BYTES)
-		*bytes = FLOOR_BYTES;
-	if (*bytes > window->max_bytes)
-		*bytes = window->max_bytes;
+	window->cubic.window_bytes =
+		qr_earlier(qr_later(window->cubic.window_bytes, FLOOR_BYTES), window->max_bytes);
 }
 
 struct dp_read_window dp_read_window_initial(uint32_t first_bytes, uint32_t max_bytes)
@@ -40,8 +36,7 @@ qr_ns dp_read_window_pause(const struct dp_read_window *window, uint32_t size_by
 {
 	uint64_t paced_bytes = size_bytes > UNPACED_BYTES ? size_bytes - UNPACED_BYTES : 0;
 
-	if (paced_bytes > (uint64_t)SPREAD_TRIPS * TRIP_BYTES)
-		paced_bytes = (uint64_t)SPREAD_TRIPS * TRIP_BYTES;
+	paced_bytes = qr_earlier(paced_bytes, (uint64_t)SPREAD_TRIPS * TRIP_BYTES);
 	return window->rtt_ns * paced_bytes / TRIP_BYTES * WIRE_READ_BURST_BYTES / size_bytes;
 }
 
@@ -60,8 +55,8 @@ void dp_read_window_grow(struct dp_read_window *window, qr_ns elapsed_ns)
 	if (before_bytes >= UNPACED_BYTES && elapsed_ns > FULL_TRIPS * window->rtt_ns)
 		return;
 	dp_cubic_grow(&window->cubic, before_bytes, elapsed_ns, WIRE_DATAGRAM_MIN);
-	if (window->cubic.window_bytes > before_bytes + step_bytes)
-		window->cubic.window_bytes = before_bytes + step_bytes;
+	window->cubic.window_bytes =
+		qr_earlier(window->cubic.window_bytes, before_bytes + step_bytes);
 	clamp(window);
 }
 

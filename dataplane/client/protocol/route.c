@@ -176,8 +176,7 @@ void dp_route_timeout(struct dp_client *client, struct dp_leader_route *route, q
 	aim_at_next(client, route);
 	back_off(client, route, now_ns);
 	/* The replicas will elect another leader. A doubled back-off would find it much later. */
-	if (route->backoff > gentle_ns)
-		route->backoff = gentle_ns;
+	route->backoff = qr_earlier(route->backoff, gentle_ns);
 	suspect_move(client, route, 0);
 }
 
@@ -294,8 +293,7 @@ void dp_route_later(struct dp_client *client, struct dp_leader_route *route, enu
 
 		if (route->busy_count < BUSY_DOUBLINGS_MAX)
 			route->busy_count++;
-		route->hold_until =
-			now_ns + (hold_us < LATER_MAX_US ? hold_us : LATER_MAX_US) * 1000;
+		route->hold_until = now_ns + qr_earlier(hold_us, LATER_MAX_US) * 1000;
 	}
 }
 

@@ -234,11 +234,6 @@ void dp_transactor_turn(struct dp_transactor *transactor, qr_ns now_ns)
 	}
 }
 
-qr_ns dp_transactor_deadline(const struct dp_transactor *transactor)
-{
-	return transactor->due_ns;
-}
-
 bool dp_transactor_is_settled(const struct dp_transactor *transactor)
 {
 	for (const struct dp_participant *at = transactor->active; at != NULL;

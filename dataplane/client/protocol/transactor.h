@@ -105,7 +105,7 @@ struct dp_transactor {
 	uint64_t unmarked;	       /* earlier commits than this number have all their marks */
 	struct dp_resolution resolution;
 	qr_ns served_ns;
-	qr_ns due_ns;
+	qr_ns due_ns; /* when dp_transactor_turn has work, if nothing arrives */
 
 	struct dp_participant *keeper; /* of the name; NULL: there is no name */
 	struct wire_claim holder;
@@ -128,8 +128,6 @@ void dp_participant_remove(struct dp_participant *participant);
 bool dp_participant_is_guest(const struct dp_participant *participant);
 
 void dp_transactor_turn(struct dp_transactor *transactor, qr_ns now_ns);
-/** When dp_transactor_turn has work, if nothing arrives. */
-qr_ns dp_transactor_deadline(const struct dp_transactor *transactor);
 /** True if all marks are durable, and all finished parts are forgotten or left to the nodes. */
 bool dp_transactor_is_settled(const struct dp_transactor *transactor);
 /** Forget the finished parts as soon as possible, instead of with the next transaction. */

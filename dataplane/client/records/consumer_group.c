@@ -65,8 +65,7 @@ static void stop_reading(struct dp_source *source, uint32_t notice)
 
 static void start_reading(struct dp_source *source, const struct dp_partition_claim *claim)
 {
-	if (source->next > source->former_next)
-		source->former_next = source->next;
+	source->former_next = qr_later(source->former_next, source->next);
 	source->tenure = claim->tenure;
 	source->is_revoked = false;
 	source->at.location.node = claim->leader;

@@ -99,8 +99,7 @@ uint32_t dp_handle_watch(struct dp_handle *handle)
 		handle->record_max_bytes =
 			dp_lookup_policy(handle->client, handle->first_group).record_max_bytes;
 	}
-	return handle->known_count > handle->partition_count ? handle->known_count
-							     : handle->partition_count;
+	return (uint32_t)qr_later(handle->known_count, handle->partition_count);
 }
 
 uint32_t dp_handle_count_original(const struct dp_handle *handle)

@@ -232,11 +232,6 @@ static void end_transaction(struct quorate_transactor *transactor, bool may_send
 		dp_udp_flush(&transactor->client->udp);
 }
 
-static int check_ended(void *context)
-{
-	return dp_outcome_report(&((struct quorate_transactor *)context)->result);
-}
-
 int quorate_transaction_commit(struct quorate_transactor *transactor, int timeout_ms)
 {
 	int error;
@@ -247,7 +242,7 @@ int quorate_transaction_commit(struct quorate_transactor *transactor, int timeou
 		dp_transactor_commit(&transactor->machine);
 		serve(transactor);
 	}
-	error = dp_wait(transactor->client, timeout_ms, check_ended, transactor);
+	error = dp_wait(transactor->client, timeout_ms, dp_outcome_check, &transactor->result);
 	if (error == QUORATE_AGAIN || error == QUORATE_INTERRUPTED)
 		return error;
 	if (transactor->result.error == QUORATE_AGAIN) { /* the socket has failed */
@@ -316,7 +311,7 @@ int quorate_transactor_settle(struct quorate_transactor *transactor, int timeout
 
 static qr_ns deadline(const void *context)
 {
-	return dp_transactor_deadline(&((const struct quorate_transactor *)context)->machine);
+	return ((const struct quorate_transactor *)context)->machine.due_ns;
 }
 
 static void close_task(void *context)

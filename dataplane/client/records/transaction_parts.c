@@ -342,7 +342,6 @@ int quorate_transaction_send(struct quorate_transactor *transactor, const char *
 		error = check_offset(transactor, record->offset);
 	if (error != QUORATE_OK)
 		return dp_transaction_conclude(transactor, error);
-	addition.partition = record->partition;
 	addition.expected =
 		(record->flags & QUORATE_RECORD_OFFSET) != 0 ? record->offset : WIRE_ANY_OFFSET;
 	return add(&addition, timeout_ms);
@@ -356,8 +355,7 @@ int dp_transaction_send_decoded(struct quorate_transactor *transactor, const cha
 		.key_bytes = record->key.size_bytes,
 		.flags = partition != UINT32_MAX ? QUORATE_RECORD_PARTITION : 0,
 		.partition = partition};
-	struct addition addition = {transactor,		log,
-				    partition,		WIRE_ANY_OFFSET,
+	struct addition addition = {transactor, log, .expected = WIRE_ANY_OFFSET,
 				    .record = &routing, .encoded.record = *record};
 	int error = (int)wire_record_measure(record, &addition.encoded.size_bytes);
 
