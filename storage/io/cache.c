@@ -36,15 +36,13 @@ static int forget_file(int folder, const char *name)
 
 enum qr_error io_forget_cached(int folder, const char *name, struct store_problem *problem)
 {
-	DIR *stream = io_list(folder);
-	const struct dirent *entry;
+	DIR *stream = store_folder_list(folder);
 	int result = 0;
 
 	if (stream == NULL)
 		return io_told(problem, name, errno);
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	while (result == 0 && (entry = readdir(stream)) != NULL)
-		result = forget_file(folder, entry->d_name);
+	for (const char *file; result == 0 && (file = store_folder_next(stream)) != NULL;)
+		result = forget_file(folder, file);
 	(void)closedir(stream);
 	return result == 0 ? QR_OK : io_told(problem, name, result);
 }

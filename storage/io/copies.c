@@ -85,18 +85,6 @@ static enum qr_error choose(int folder, const struct io_copies *kind, struct io_
 	return *ret_chosen == IO_COPIES ? worst : QR_OK;
 }
 
-/** Allocate a file's space without changing its length. Returns false if that fails. */
-static bool allocate(int folder, const char *name, size_t size_bytes)
-{
-	int fd = openat(folder, name, O_WRONLY | O_CLOEXEC);
-	bool is_allocated =
-		fd >= 0 && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size_bytes) == 0;
-
-	if (fd >= 0)
-		(void)close(fd);
-	return is_allocated;
-}
-
 enum qr_error io_overwrite(int folder, const char *name, struct qr_span bytes,
 			   struct store_problem *problem)
 {
@@ -114,11 +102,17 @@ enum qr_error io_overwrite(int folder, const char *name, struct qr_span bytes,
 	return is_written ? QR_OK : io_told(problem, name, failed);
 }
 
-/** Returns true if both files exist and now have that much space. */
+/** Allocate space for both files without changing their lengths. Returns false if that fails. */
 static bool allocate_all(int folder, const struct io_copies *kind, size_t size_bytes)
 {
 	for (unsigned c = 0; c < IO_COPIES; c++) {
-		if (!allocate(folder, kind->names[c], size_bytes))
+		int fd = openat(folder, kind->names[c], O_WRONLY | O_CLOEXEC);
+		bool is_allocated =
+			fd >= 0 && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)size_bytes) == 0;
+
+		if (fd >= 0)
+			(void)close(fd);
+		if (!is_allocated)
 			return false;
 	}
 	return true;

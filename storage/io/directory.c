@@ -20,6 +20,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -89,6 +90,17 @@ void store_group_name(char *name, qr_group group)
 	(void)snprintf(name, STORE_NAME_BYTES, "group-%08x", group);
 }
 
+bool store_group_parse(const char *name, qr_group *ret_group)
+{
+	char expected[STORE_NAME_BYTES];
+
+	if (strncmp(name, "group-", 6) != 0)
+		return false;
+	*ret_group = (qr_group)strtoul(name + 6, NULL, 16);
+	store_group_name(expected, *ret_group);
+	return strcmp(name, expected) == 0;
+}
+
 void store_segment_name(char *name, uint64_t segment)
 {
 	(void)snprintf(name, STORE_NAME_BYTES, "%016llx" SEGMENT_SUFFIX,
@@ -153,7 +165,7 @@ static bool ends_with(const char *name, const char *suffix)
 	return length >= suffix_length && strcmp(name + length - suffix_length, suffix) == 0;
 }
 
-DIR *io_list(int folder)
+DIR *store_folder_list(int folder)
 {
 	int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *stream = fd < 0 ? NULL : fdopendir(fd);
@@ -161,6 +173,14 @@ DIR *io_list(int folder)
 	if (stream == NULL && fd >= 0)
 		(void)close(fd);
 	return stream;
+}
+
+const char *store_folder_next(DIR *stream)
+{
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
+	const struct dirent *entry = stream != NULL ? readdir(stream) : NULL;
+
+	return entry != NULL ? entry->d_name : NULL;
 }
 
 /* ---- lock and identity ---- */
@@ -288,13 +308,11 @@ static enum qr_error read_identity(const struct store_directory *directory, cons
 
 bool io_has_groups(int folder)
 {
-	DIR *stream = io_list(folder);
-	const struct dirent *entry;
+	DIR *stream = store_folder_list(folder);
 	bool found = false;
 
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	while (stream != NULL && !found && (entry = readdir(stream)) != NULL)
-		found = strncmp(entry->d_name, "group-", 6) == 0;
+	for (const char *file; !found && (file = store_folder_next(stream)) != NULL;)
+		found = strncmp(file, "group-", 6) == 0;
 	if (stream != NULL)
 		(void)closedir(stream);
 	return found;
@@ -383,7 +401,7 @@ static bool can_direct(int folder)
 /* ---- opening and closing ---- */
 
 /** Make one folder; its name is durable when it was new. @return 0 or errno. */
-static int make_folder(const char *path, size_t parent_bytes)
+static int make_folder(const char *path)
 {
 	char parent[PATH_MAX];
 	int result;
@@ -391,13 +409,9 @@ static int make_folder(const char *path, size_t parent_bytes)
 
 	if (mkdir(path, IO_FOLDER_MODE) != 0)
 		return errno == EEXIST ? 0 : errno;
-	if (parent_bytes == 0) { /* "/" or the working directory */
-		(void)snprintf(parent, sizeof(parent), "%s", path[0] == '/' ? "/" : ".");
-	} else {
-		memcpy(parent, path, parent_bytes);
-		parent[parent_bytes] = 0;
-	}
-	fd = open(parent, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	(void)snprintf(parent, sizeof(parent), "%s", path);
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): glibc changes only the argument */
+	fd = open(dirname(parent), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (fd < 0)
 		return errno;
 	result = fsync(fd) == 0 ? 0 : errno;
@@ -409,7 +423,6 @@ int io_make_path(const char *path)
 {
 	char part[PATH_MAX];
 	size_t size_bytes = strlen(path);
-	size_t parent_bytes = 0;
 	int result = 0;
 
 	if (size_bytes >= sizeof(part))
@@ -419,8 +432,7 @@ int io_make_path(const char *path)
 			continue;
 		memcpy(part, path, at);
 		part[at] = 0;
-		result = make_folder(part, parent_bytes);
-		parent_bytes = at;
+		result = make_folder(part);
 	}
 	return result;
 }
@@ -607,30 +619,26 @@ static void note_frames(int folder, const char *name, uint64_t segment, struct s
 static enum qr_error scan_group(int folder, const char *name, struct store_extent *ret_segments,
 				struct store_problem *problem)
 {
-	DIR *stream = io_list(folder);
-	const struct dirent *entry;
+	DIR *stream = store_folder_list(folder);
 	struct store_extent found = {.first = UINT64_MAX, .unused_snapshots = STORE_SNAPSHOTS};
 	uint64_t end = 0;
 	uint64_t segment;
 
 	if (stream == NULL)
 		return io_told(problem, name, errno);
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	while ((entry = readdir(stream)) != NULL) {
-		if (ends_with(entry->d_name, IO_TEMPORARY_SUFFIX))
-			(void)unlinkat(folder, entry->d_name, 0);
-		if (strncmp(entry->d_name, SNAPSHOT_PREFIX, strlen(SNAPSHOT_PREFIX)) == 0)
-			note_snapshot(folder, entry->d_name, &found);
-		segment = strtoull(entry->d_name, NULL, 16);
-		if (ends_with(entry->d_name, FRAMES_SUFFIX) && segment < STORE_SEGMENTS_MAX)
-			note_frames(folder, entry->d_name, segment, &found);
-		if (!parse_segment(entry->d_name, &segment))
+	for (const char *file; (file = store_folder_next(stream)) != NULL;) {
+		if (ends_with(file, IO_TEMPORARY_SUFFIX))
+			(void)unlinkat(folder, file, 0);
+		if (strncmp(file, SNAPSHOT_PREFIX, strlen(SNAPSHOT_PREFIX)) == 0)
+			note_snapshot(folder, file, &found);
+		segment = strtoull(file, NULL, 16);
+		if (ends_with(file, FRAMES_SUFFIX) && segment < STORE_SEGMENTS_MAX)
+			note_frames(folder, file, segment, &found);
+		if (!parse_segment(file, &segment))
 			continue;
 		found.count++;
-		if (segment >= end)
-			end = segment + 1;
-		if (segment < found.first)
-			found.first = segment;
+		end = qr_later(end, segment + 1);
+		found.first = qr_earlier(found.first, segment);
 	}
 	(void)closedir(stream);
 	if (found.count == 0)

@@ -38,21 +38,19 @@ static bool is_content(const char *name)
 /** Errors: QR_CONFIG  there is something in it; QR_IO. */
 static enum qr_error check_empty(int folder, const char *path, struct store_problem *problem)
 {
-	DIR *stream = io_list(folder);
-	const struct dirent *entry;
+	DIR *stream = store_folder_list(folder);
 	enum qr_error error = QR_OK;
 
 	if (stream == NULL)
 		return io_told(problem, path, errno);
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	while (error == QR_OK && (entry = readdir(stream)) != NULL) {
-		if (!is_content(entry->d_name))
+	for (const char *file; error == QR_OK && (file = store_folder_next(stream)) != NULL;) {
+		if (!is_content(file))
 			continue;
 		error = store_problem_set(
 			problem, QR_CONFIG,
 			"%s is not empty ('%.64s'): name another directory, or remove what is in "
 			"it, such as what a restore left that did not come to its end",
-			path, entry->d_name);
+			path, file);
 	}
 	(void)closedir(stream);
 	return error;
@@ -118,13 +116,12 @@ enum qr_error store_directory_seal(struct store_directory *directory,
 static bool remove_some(int parent, const char *name)
 {
 	int folder = openat(parent, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *stream = folder < 0 ? NULL : io_list(folder);
-	const struct dirent *entry;
+	DIR *stream = folder < 0 ? NULL : store_folder_list(folder);
 	unsigned removed = 0;
 
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	while (stream != NULL && removed < REMOVED_AT_ONCE && (entry = readdir(stream)) != NULL)
-		removed += !is_own(entry->d_name) && unlinkat(folder, entry->d_name, 0) == 0;
+	for (const char *file;
+	     removed < REMOVED_AT_ONCE && (file = store_folder_next(stream)) != NULL;)
+		removed += !is_own(file) && unlinkat(folder, file, 0) == 0;
 	if (stream != NULL)
 		(void)closedir(stream);
 	if (folder >= 0)
@@ -154,14 +151,12 @@ void store_directory_discard_group(struct store_directory *directory, qr_group g
 
 void store_directory_discard(struct store_directory *directory)
 {
-	DIR *stream = io_list(directory->fd);
-	const struct dirent *entry;
+	DIR *stream = store_folder_list(directory->fd);
 
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	while (stream != NULL && (entry = readdir(stream)) != NULL) {
-		if (strncmp(entry->d_name, GROUP_PREFIX, strlen(GROUP_PREFIX)) == 0 &&
-		    strcmp(entry->d_name, MARK_NAME) != 0)
-			io_remove_folder(directory->fd, entry->d_name);
+	for (const char *file; (file = store_folder_next(stream)) != NULL;) {
+		if (strncmp(file, GROUP_PREFIX, strlen(GROUP_PREFIX)) == 0 &&
+		    strcmp(file, MARK_NAME) != 0)
+			io_remove_folder(directory->fd, file);
 	}
 	if (stream != NULL)
 		(void)closedir(stream);

@@ -31,7 +31,6 @@
 #include "storage/io/queue.h"
 #include "storage/journal/journal.h"
 
-#include <dirent.h>
 #include <liburing.h>
 
 #define IO_LOCK_NAME "lock"
@@ -55,8 +54,6 @@ enum qr_error store_error_of(int number);
 /** The failed system call's errno, told with the name that it was about. */
 enum qr_error io_told(struct store_problem *problem, const char *name, int number);
 
-/** A directory stream of its own over an open folder. */
-DIR *io_list(int folder);
 /**
  * The folder and those above it. A power loss later never takes the name of what was acknowledged.
  * @return 0 or errno.

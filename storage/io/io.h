@@ -30,6 +30,7 @@
 #include "storage/format/slot.h"
 #include "storage/journal/replay.h"
 
+#include <dirent.h>
 #include <sched.h>
 
 /* ---- a node's data directory ---- */
@@ -216,6 +217,13 @@ void store_segment_name(char *name, uint64_t segment);
 void store_frames_name(char *name, uint64_t segment);
 void store_snapshot_name(char *name, uint32_t number);
 #define STORE_STATE_NAME "state"
+/** The opposite of store_group_name. Returns false for any other name. */
+bool store_group_parse(const char *name, qr_group *ret_group);
+
+/** A directory stream of its own over an open folder. Returns NULL and sets errno on failure. */
+DIR *store_folder_list(int folder);
+/** The next name, valid until the next call. Returns NULL at the end, and for a NULL stream. */
+const char *store_folder_next(DIR *stream);
 
 /* ---- a core's ring ---- */
 

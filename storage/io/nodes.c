@@ -59,35 +59,32 @@ void store_nodes_set(struct store_nodes *nodes, const struct store_node *node)
 
 /* ---- bytes ---- */
 
-static uint8_t *put_advertised(uint8_t *at, const struct store_address *address)
-{
-	return address->port != 0 ? mempcpy(at, address->ip.bytes, sizeof(address->ip)) : at;
-}
-
 static size_t encode(const struct store_nodes *nodes, uint8_t *bytes)
 {
-	uint8_t *at = bytes + IO_COPIES_HEADER_BYTES;
+	struct qr_writer writer = qr_writer_over(bytes, BYTES_MAX);
 
-	memset(bytes, 0, BYTES_MAX);
+	qr_write_zeros(&writer, IO_COPIES_HEADER_BYTES);
 	store_put_u32(bytes + IO_COPIES_WORD, nodes->count);
 	for (uint32_t n = 0; n < nodes->count; n++) {
 		const struct store_node *node = &nodes->list[n];
 
-		at[0] = node->node;
-		at[1] = (node->is_gone ? FLAG_GONE : 0) | (node->generation != 0 ? FLAG_REUSED : 0);
-		store_put_u16(at + 2, node->host_port);
-		store_put_u16(at + 4, node->advertise.port);
-		store_put_u16(at + 6, node->advertise_control.port);
-		memcpy(at + 8, node->host_ip.bytes, sizeof(node->host_ip.bytes));
-		memcpy(at + 24, node->ip.bytes, sizeof(node->ip.bytes));
-		at = put_advertised(at + NODE_BYTES, &node->advertise);
-		at = put_advertised(at, &node->advertise_control);
-		if (node->generation != 0) {
-			store_put_u32(at, node->generation);
-			at += 4;
-		}
+		qr_write_u8(&writer, node->node);
+		qr_write_u8(&writer, (node->is_gone ? FLAG_GONE : 0) |
+					     (node->generation != 0 ? FLAG_REUSED : 0));
+		qr_write_u16(&writer, node->host_port);
+		qr_write_u16(&writer, node->advertise.port);
+		qr_write_u16(&writer, node->advertise_control.port);
+		qr_write_bytes(&writer, node->host_ip.bytes, sizeof(struct qr_ip));
+		qr_write_bytes(&writer, node->ip.bytes, sizeof(struct qr_ip));
+		if (node->advertise.port != 0)
+			qr_write_bytes(&writer, node->advertise.ip.bytes, sizeof(struct qr_ip));
+		if (node->advertise_control.port != 0)
+			qr_write_bytes(&writer, node->advertise_control.ip.bytes,
+				       sizeof(struct qr_ip));
+		if (node->generation != 0)
+			qr_write_u32(&writer, node->generation);
 	}
-	return (size_t)(at - bytes);
+	return qr_writer_size(&writer);
 }
 
 static void read_ip(struct qr_reader *reader, struct qr_ip *ip)

@@ -137,20 +137,19 @@ static int add_groups_without_items(const struct store_directory *directory, uns
 {
 	struct store_replay *replay = directory->replay;
 	unsigned cores = directory->identity.cores;
-	DIR *stream = io_list(directory->fd);
-	const struct dirent *entry;
+	DIR *stream = store_folder_list(directory->fd);
+	const char *file;
 	int failed;
 
 	if (stream == NULL)
 		return errno;
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	for (errno = 0; (entry = readdir(stream)) != NULL; errno = 0) {
+	for (errno = 0; (file = store_folder_next(stream)) != NULL; errno = 0) {
 		size_t none = 0;
 		qr_group group;
 
-		if (strncmp(entry->d_name, "group-", 6) != 0)
+		if (strncmp(file, "group-", 6) != 0)
 			continue;
-		group = (qr_group)strtoul(entry->d_name + 6, NULL, 16);
+		group = (qr_group)strtoul(file + 6, NULL, 16);
 		if ((cores == 0 || group % cores == core) &&
 		    !is_of_group(replay, find_items(replay, group), group)) {
 			add_loss(replay, group,

@@ -307,31 +307,18 @@ enum qr_error store_roster_save(struct store_directory *directory, struct store_
 
 /* ---- folders that nobody wants ---- */
 
-static bool group_of(const char *name, qr_group *ret_group)
-{
-	char expected[STORE_NAME_BYTES];
-
-	if (strncmp(name, "group-", 6) != 0)
-		return false;
-	*ret_group = (qr_group)strtoul(name + 6, NULL, 16);
-	store_group_name(expected, *ret_group);
-	return strcmp(name, expected) == 0;
-}
-
 void store_directory_sweep(struct store_directory *directory, qr_group first,
 			   bool (*is_kept)(const void *context, qr_group group),
 			   const void *context)
 {
-	DIR *stream = io_list(directory->fd);
-	const struct dirent *entry;
+	DIR *stream = store_folder_list(directory->fd);
 	qr_group group;
 
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	while (stream != NULL && (entry = readdir(stream)) != NULL) {
-		if (group_of(entry->d_name, &group) && group >= first && !is_kept(context, group))
+	for (const char *file; (file = store_folder_next(stream)) != NULL;) {
+		if (store_group_parse(file, &group) && group >= first && !is_kept(context, group))
 			store_directory_discard_group(directory, group);
-		if (fnmatch(IO_NEW_PREFIX "????????" IO_TEMPORARY_SUFFIX, entry->d_name, 0) == 0)
-			io_remove_folder(directory->fd, entry->d_name);
+		if (fnmatch(IO_NEW_PREFIX "????????" IO_TEMPORARY_SUFFIX, file, 0) == 0)
+			io_remove_folder(directory->fd, file);
 	}
 	if (stream != NULL)
 		(void)closedir(stream);

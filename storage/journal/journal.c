@@ -598,9 +598,6 @@ bool store_journal_poll(struct store_journal *journal, qr_ns now_ns,
 
 qr_ns store_journal_deadline(const struct store_journal *journal)
 {
-	qr_ns due_ns = store_writeback_deadline(journal);
-
-	if (batch_deadline(journal) < due_ns)
-		due_ns = batch_deadline(journal);
-	return mark_deadline(journal) < due_ns ? mark_deadline(journal) : due_ns;
+	return qr_earlier(store_writeback_deadline(journal),
+			  qr_earlier(batch_deadline(journal), mark_deadline(journal)));
 }

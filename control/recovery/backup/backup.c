@@ -419,28 +419,25 @@ static int back_up(const struct tool_options *options)
 }
 
 /** All of one cluster. */
-static bool open_directories(const struct tool_options *options, uint32_t *ret_opened)
+static bool open_directories(const struct tool_options *options)
 {
 	struct store_problem problem = {""};
 
-	for (*ret_opened = 0; *ret_opened < options->operand_count; (*ret_opened)++) {
-		struct tool_directory *directory = &directories[*ret_opened];
+	for (uint32_t d = 0; d < options->operand_count; d++) {
+		struct tool_directory *directory = &directories[d];
 
-		if (tool_directory_open(options->operands[*ret_opened], true, directory,
-					&problem) != QR_OK) {
+		if (tool_directory_open(options->operands[d], true, directory, &problem) != QR_OK) {
 			tool_complain("%s", problem.text);
 			return false;
 		}
 		if (directory->directory.has_damaged_journal && !options->up_to_damage) {
 			tool_complain("leave that directory out, or save what is left of it with "
 				      "--majority-lost --up-to-damage");
-			(*ret_opened)++;
 			return false;
 		}
 		if (directory->identity.cluster != directories[0].identity.cluster) {
 			tool_complain("%s belongs to another cluster than %s", directory->path,
 				      directories[0].path);
-			(*ret_opened)++;
 			return false;
 		}
 	}
@@ -449,18 +446,17 @@ static bool open_directories(const struct tool_options *options, uint32_t *ret_o
 
 int tool_backup(const struct tool_options *options)
 {
-	uint32_t opened = 0;
 	int status = TOOL_FAILED;
 
 	(void)signal(SIGPIPE, SIG_IGN); /* the failed write tells */
-	if (open_directories(options, &opened)) {
+	if (open_directories(options)) {
 		tool_names_init(&names, directories[0].directory.fd,
 				directories[0].identity.cluster);
 		offloaded = (struct tool_offloaded){*options, .directory = directories[0].path};
 		status = back_up(options);
 		tool_names_fini(&names);
 	}
-	while (opened > 0)
-		tool_directory_close(&directories[--opened]);
+	for (uint32_t d = 0; d < options->operand_count; d++) /* unopened ones are zeroed */
+		tool_directory_close(&directories[d]);
 	return status;
 }

@@ -35,24 +35,12 @@ static int by_number(const void *left, const void *right)
 
 void tool_directory_list(struct tool_directory *directory)
 {
-	int fd = openat(directory->directory.fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *stream = fd < 0 ? NULL : fdopendir(fd);
-	const struct dirent *entry;
+	DIR *stream = store_folder_list(directory->directory.fd);
+	qr_group group;
 
 	directory->group_count = 0;
-	if (stream == NULL && fd >= 0)
-		(void)close(fd);
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	while (stream != NULL && (entry = readdir(stream)) != NULL) {
-		char expected[STORE_NAME_BYTES];
-		qr_group group;
-
-		if (strncmp(entry->d_name, "group-", 6) != 0 ||
-		    directory->group_count == TOOL_GROUPS_MAX)
-			continue;
-		group = (qr_group)strtoul(entry->d_name + 6, NULL, 16);
-		store_group_name(expected, group);
-		if (strcmp(entry->d_name, expected) == 0)
+	for (const char *file; (file = store_folder_next(stream)) != NULL;) {
+		if (directory->group_count < TOOL_GROUPS_MAX && store_group_parse(file, &group))
 			directory->groups[directory->group_count++] = group;
 	}
 	if (stream != NULL)
@@ -89,18 +77,13 @@ bool tool_directory_has(const struct tool_directory *directory, qr_group group)
 		       by_number) != NULL;
 }
 
-static uint32_t count_groups_below(const struct tool_directory *directory, uint64_t least)
-{
-	return QR_BISECT(g, directory->group_count, directory->groups[g] < least);
-}
-
 bool tool_directories_next_group(const struct tool_directory *directories, uint32_t count,
 				 uint64_t least, qr_group *ret_group)
 {
 	bool is_found = false;
 
 	for (const struct tool_directory *one = directories; one != directories + count; one++) {
-		uint32_t at = count_groups_below(one, least);
+		uint32_t at = QR_BISECT(g, one->group_count, one->groups[g] < least);
 
 		if (at < one->group_count && (!is_found || one->groups[at] < *ret_group)) {
 			*ret_group = one->groups[at];

@@ -45,12 +45,12 @@ static void complain(struct tool_snapshots *snapshots, uint32_t number, enum qr_
 	snapshots->error = why;
 }
 
-/** Errors: QR_IO. */
-static enum qr_error check_body(int fd, const struct store_snapshot *header, bool *ret_sound)
+/** Mark the file as sound if its body fits its header. Errors: QR_IO. */
+static enum qr_error check_body(int fd, struct tool_snapshot *file)
 {
 	static uint8_t piece[PIECE_BYTES];
 	uint64_t at_bytes = STORE_SNAPSHOT_HEADER_BYTES;
-	uint64_t left_bytes = store_snapshot_body_bytes(header);
+	uint64_t left_bytes = store_snapshot_body_bytes(&file->header);
 	uint32_t crc = 0;
 
 	while (left_bytes > 0) {
@@ -65,7 +65,8 @@ static enum qr_error check_body(int fd, const struct store_snapshot *header, boo
 		at_bytes += wanted;
 		left_bytes -= wanted;
 	}
-	*ret_sound = left_bytes == 0 && crc == header->body_crc;
+	if (left_bytes == 0 && crc == file->header.body_crc)
+		file->state = TOOL_SNAPSHOT_SOUND;
 	return QR_OK;
 }
 
@@ -122,7 +123,6 @@ static void examine_file(const struct tool_replica *replica, uint64_t cluster, u
 {
 	char name[STORE_NAME_BYTES];
 	const char *what = NULL;
-	bool sound = false;
 	enum qr_error error;
 	int fd;
 
@@ -132,11 +132,8 @@ static void examine_file(const struct tool_replica *replica, uint64_t cluster, u
 	if (fd < 0 && errno == ENOENT)
 		return; /* as one that is empty */
 	error = fd < 0 ? QR_IO : examine_header(replica, cluster, fd, file, &what);
-	if (error == QR_OK && file->state == TOOL_SNAPSHOT_HEADER_ONLY) {
-		error = check_body(fd, &file->header, &sound);
-		if (error == QR_OK && sound)
-			file->state = TOOL_SNAPSHOT_SOUND;
-	}
+	if (error == QR_OK && file->state == TOOL_SNAPSHOT_HEADER_ONLY)
+		error = check_body(fd, file);
 	if (error != QR_OK)
 		complain(snapshots, number, error, what);
 	if (fd >= 0)

@@ -77,34 +77,16 @@ static void note_changes(struct reading *reading, struct qr_span payload)
 
 /* ---- who belongs to a group ---- */
 
-/** Where the log begins, the snapshot knows who belonged to the group then. */
-static void note_snapshot(struct reading *reading, const struct store_snapshot *snapshot,
-			  const uint8_t *bytes)
-{
-	if (snapshot->base.index != reading->group.before.index)
-		return;
-	reading->session = tool_members_read_snapshot(&reading->configuration, snapshot, bytes);
-}
-
-static void note_entry(struct reading *reading, const struct store_entry *entry,
-		       const uint8_t *bytes)
-{
-	(void)tool_members_read_entry(&reading->configuration, entry, bytes);
-	if (entry->kind == QR_ENTRY_SESSION)
-		note_changes(reading, tool_payload(entry, bytes));
-}
-
 qr_nodes tool_choice_members(const struct store_backup_item *item, const uint8_t *bytes)
 {
-	struct reading reading = {0};
+	struct qr_configuration configuration = {0};
 
 	if (item->kind == STORE_BACKUP_SNAPSHOT) {
-		reading.group.before = item->snapshot.base;
-		note_snapshot(&reading, &item->snapshot, bytes);
+		(void)tool_members_read_snapshot(&configuration, &item->snapshot, bytes);
 	} else if (item->kind == STORE_BACKUP_ENTRY) {
-		note_entry(&reading, &item->entry, bytes);
+		(void)tool_members_read_entry(&configuration, &item->entry, bytes);
 	}
-	return qr_configuration_members(&reading.configuration);
+	return qr_configuration_members(&configuration);
 }
 
 /* ---- reading ---- */
@@ -134,10 +116,16 @@ static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 		begin_group(choice, reading, &item->group);
 		return QR_OK;
 	case STORE_BACKUP_SNAPSHOT:
-		note_snapshot(reading, &item->snapshot, bytes);
+		/* Where the log begins, the snapshot knows who belonged to the group then. */
+		if (item->snapshot.base.index == reading->group.before.index) {
+			reading->session = tool_members_read_snapshot(&reading->configuration,
+								      &item->snapshot, bytes);
+		}
 		return QR_OK;
 	case STORE_BACKUP_ENTRY:
-		note_entry(reading, &item->entry, bytes);
+		(void)tool_members_read_entry(&reading->configuration, &item->entry, bytes);
+		if (item->entry.kind == QR_ENTRY_SESSION)
+			note_changes(reading, tool_payload(&item->entry, bytes));
 		return QR_OK;
 	case STORE_BACKUP_END:
 		return weigh(choice, reading, &item->end);
@@ -158,18 +146,19 @@ static enum qr_error read_one(struct tool_choice *choice, uint32_t backup, struc
 	while ((error = tool_input_next(input, &item, &bytes, problem)) == QR_OK) {
 		error = take(choice, &reading, &item, bytes);
 		if (error == QR_FOREIGN) {
-			(void)snprintf(problem->text, sizeof(problem->text),
-				       "%.120s belongs to a different cluster than the backups "
-				       "before it: leave it out",
-				       input->name);
-		} else if (error != QR_OK) {
-			(void)snprintf(problem->text, sizeof(problem->text),
-				       "more than %d groups in all, which no node can serve: take "
-				       "backups of single ones (backup --group), and restore those",
-				       TOOL_GROUPS_MAX);
+			return store_problem_set(
+				problem, error,
+				"%.120s belongs to a different cluster than the backups "
+				"before it: leave it out",
+				input->name);
 		}
-		if (error != QR_OK)
-			return error;
+		if (error != QR_OK) {
+			return store_problem_set(
+				problem, error,
+				"more than %d groups in all, which no node can serve: take "
+				"backups of single ones (backup --group), and restore those",
+				TOOL_GROUPS_MAX);
+		}
 	}
 	return error == QR_NOT_FOUND ? QR_OK : error;
 }

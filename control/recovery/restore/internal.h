@@ -44,7 +44,6 @@ struct restore {
 	uint32_t lacking_groups;	   /* whose offloaded records the backups lack */
 	struct store_directory *directory; /* NULL: nothing is written */
 	uint64_t cluster;		   /* that the directory will belong to */
-	bool chooses;			   /* `choice` is made */
 	struct tool_choice choice;
 	struct tool_decree decree;
 	struct tool_whole whole;

@@ -542,20 +542,19 @@ static int restore_into(struct restore *restore, const char *path)
 static bool choose(struct restore *restore)
 {
 	const struct tool_options *options = restore->options;
-
-	restore->chooses =
+	bool chooses =
 		options->archive == NULL && (restore->backup_count > 1 || options->members != 0);
+
 	restore->decree = (struct tool_decree){options->members, &restore->choice};
-	for (uint32_t i = 0; restore->chooses && i < restore->backup_count; i++) {
+	for (uint32_t i = 0; chooses && i < restore->backup_count; i++) {
 		if (strcmp(options->operands[i], "-") != 0)
 			continue;
 		tool_complain("several backups, and those for --members, are read twice: put what "
 			      "comes from standard input into a file");
 		return false;
 	}
-	if (!restore->chooses ||
-	    tool_choice_make(options->operands, restore->backup_count, &options->keys,
-			     &restore->choice, &restore->problem) == QR_OK)
+	if (!chooses || tool_choice_make(options->operands, restore->backup_count, &options->keys,
+					 &restore->choice, &restore->problem) == QR_OK)
 		return true;
 	tool_complain("%s", restore->problem.text);
 	return false;

@@ -128,14 +128,13 @@ enum qr_error tool_unfinished_clear(struct tool_unfinished *unfinished,
 		return store_problem_set(ret_problem, QR_IO, "the new directory: %s",
 					 strerrordesc_np(errno));
 	}
-	/* NOLINTNEXTLINE(concurrency-mt-unsafe): a stream of our own */
-	for (const struct dirent *entry; (entry = readdir(stream)) != NULL;) {
+	for (const char *file; (file = store_folder_next(stream)) != NULL;) {
 		char *end;
 		qr_group group;
 
-		if (strncmp(entry->d_name, GROUP_PREFIX, strlen(GROUP_PREFIX)) != 0)
+		if (strncmp(file, GROUP_PREFIX, strlen(GROUP_PREFIX)) != 0)
 			continue;
-		group = (qr_group)strtoul(entry->d_name + strlen(GROUP_PREFIX), &end, 16);
+		group = (qr_group)strtoul(file + strlen(GROUP_PREFIX), &end, 16);
 		if (*end == '\0' && !is_kept(context, group))
 			store_directory_discard_group(directory, group);
 	}

@@ -171,12 +171,9 @@ void tool_whole_solve(struct tool_whole *whole)
 {
 	uint64_t newest_ns = 0; /* the node may have stopped long before its backup */
 
-	for (uint32_t l = 0; l < whole->cut.log_count; l++) {
-		if (newest_ns < whole->logs[l].last_ns)
-			newest_ns = whole->logs[l].last_ns;
-	}
-	if (newest_ns > whole->begun_ns)
-		newest_ns = whole->begun_ns;
+	for (uint32_t l = 0; l < whole->cut.log_count; l++)
+		newest_ns = qr_later(newest_ns, whole->logs[l].last_ns);
+	newest_ns = qr_earlier(newest_ns, whole->begun_ns);
 	if (whole->options->cut != TOOL_CUT_WHOLE && newest_ns > TOOL_RECENT_NS)
 		whole->cut.horizon_ns = newest_ns - TOOL_RECENT_NS;
 	dp_cut_solve(&whole->cut);
