@@ -32,11 +32,15 @@
 
 /* ---- asking nodes ---- */
 
+static struct dp_ask status_ask(qr_node node, struct qr_ip ip, uint16_t port)
+{
+	return (struct dp_ask){.ip = ip, .port = port, .node = node, .type = WIRE_STATUS};
+}
+
 /* Errors: QR_NOT_FOUND  the node does not answer there; QR_IO  it cannot be asked. */
 static enum qr_error probe(const struct ctl_daemon *daemon, struct ctl_address at, qr_ns timeout)
 {
-	struct dp_ask ask = {
-		.ip = at.ip, .port = at.port, .node = daemon->node, .type = WIRE_STATUS};
+	struct dp_ask ask = status_ask(daemon->node, at.ip, at.port);
 	enum qr_error error = ctl_query(daemon->config->cluster, &ask, 1, timeout, NULL);
 
 	return error == QR_OK && !ask.done ? QR_NOT_FOUND : error;
@@ -343,11 +347,6 @@ static bool find_peer(const struct dp_config *config, const char *listed, qr_nod
 	if (told.node == number)
 		ret_peer->generation = told.generation;
 	return ret_peer->host_port != 0;
-}
-
-static struct dp_ask status_ask(qr_node node, struct qr_ip ip, uint16_t port)
-{
-	return (struct dp_ask){.ip = ip, .port = port, .node = node, .type = WIRE_STATUS};
 }
 
 bool ctl_announce_peer_addresses(struct ctl_ledger *ledger, const struct dp_config *config,

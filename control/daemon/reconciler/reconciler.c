@@ -52,14 +52,20 @@ struct reply {
 	const char *error; /* and this is why */
 };
 
-static struct reply ask(const struct ctl_reconciler *reconciler, const char *command)
+__attribute__((format(printf, 2, 3))) static struct reply
+ask(const struct ctl_reconciler *reconciler, const char *format, ...)
 {
-	struct reply reply = {
-		.answer = ctl_admin_ask_node(reconciler->daemon->config->run_dir,
-					     reconciler->daemon->node, command, ADMIN_TIMEOUT),
-		.error = "no answer",
-	};
+	const struct ctl_daemon *daemon = reconciler->daemon;
+	struct reply reply = {.error = "no answer"};
+	va_list arguments;
+	char *command;
 
+	va_start(arguments, format);
+	command = ctl_heap_vprint(format, arguments);
+	va_end(arguments);
+	reply.answer =
+		ctl_admin_ask_node(daemon->config->run_dir, daemon->node, command, ADMIN_TIMEOUT);
+	free(command);
 	if (reply.answer != NULL)
 		reply.text = ctl_admin_accepted(reply.answer, &reply.error);
 	return reply;
@@ -81,8 +87,7 @@ static bool fetch_listing(struct ctl_reconciler *reconciler, struct ctl_reconcil
 	free(reconciler->listing.logs);
 	reconciler->listing = (struct ctl_listing){0};
 	for (unsigned page = 0; whole && (page == 0 || next != 0); page++) {
-		char *command = ctl_heap_print("log list %llu", (unsigned long long)next);
-		struct reply reply = ask(reconciler, command);
+		struct reply reply = ask(reconciler, "log list %" PRIu64, next);
 
 		whole = reply.text != NULL && page < PAGES_MAX &&
 			ctl_listing_take(&reconciler->listing, reply.text, &next);
@@ -92,7 +97,6 @@ static bool fetch_listing(struct ctl_reconciler *reconciler, struct ctl_reconcil
 				       "version as this daemon?",
 				       reply.text == NULL ? reply.error : "its list is malformed");
 		}
-		free(command);
 		free(reply.answer);
 	}
 	return whole;
@@ -125,8 +129,7 @@ static bool list(struct ctl_reconciler *reconciler, struct ctl_reconciler_health
 static void send_command(struct ctl_reconciler *reconciler, const char *command, qr_ns since,
 			 struct ctl_reconciler_health *health)
 {
-	char *timely = ctl_heap_print("before %" PRIu64 " %s", since + 2 * FRESH, command);
-	struct reply reply = ask(reconciler, timely);
+	struct reply reply = ask(reconciler, "before %" PRIu64 " %s", since + 2 * FRESH, command);
 
 	reconciler->has_changed_node = true;
 	if (reply.text == NULL) {
@@ -138,14 +141,13 @@ static void send_command(struct ctl_reconciler *reconciler, const char *command,
 		ctl_complain("node %u: '%.*s': %s; it is tried again", reconciler->daemon->node,
 			     length, command, reply.error);
 	}
-	free(timely);
 	free(reply.answer);
 }
 
 /* Returns UINT64_MAX if the node gives no number. */
 static uint64_t ask_number(const struct ctl_reconciler *reconciler, const char *command)
 {
-	struct reply reply = ask(reconciler, command);
+	struct reply reply = ask(reconciler, "%s", command);
 	uint64_t number = UINT64_MAX;
 
 	if (reply.text != NULL)
@@ -157,10 +159,7 @@ static uint64_t ask_number(const struct ctl_reconciler *reconciler, const char *
 /* The node passes this on, so that `quorate cluster upgrade` need not reach every daemon. */
 static void report_level(const struct ctl_reconciler *reconciler)
 {
-	char command[32];
-
-	(void)snprintf(command, sizeof(command), "layout daemon %d", WIRE_LEVEL_NEWEST);
-	free(ask(reconciler, command).answer);
+	free(ask(reconciler, "layout daemon %d", WIRE_LEVEL_NEWEST).answer);
 }
 
 /* What a comparison starts from. */
@@ -176,8 +175,7 @@ struct baseline {
 static bool set_layout(struct ctl_reconciler *reconciler, const struct baseline *baseline)
 {
 	char *deleted = ctl_diff_print_deleted(ctl_ledger_lock(reconciler->daemon->ledger));
-	struct reply reply = {0};
-	char *command;
+	struct reply reply;
 
 	ctl_ledger_unlock(reconciler->daemon->ledger);
 	if (baseline->layout == NO_LAYOUT || baseline->next == 0 ||
@@ -186,15 +184,11 @@ static bool set_layout(struct ctl_reconciler *reconciler, const struct baseline 
 		free(deleted);
 		return true;
 	}
-	command = ctl_heap_print(
-		"layout set %llu %llu%s", (unsigned long long)baseline->layout,
-		(unsigned long long)ctl_diff_layout_version(baseline->layout, baseline->next),
-		deleted);
-	reply = ask(reconciler, command);
+	reply = ask(reconciler, "layout set %" PRIu64 " %" PRIu64 "%s", baseline->layout,
+		    ctl_diff_layout_version(baseline->layout, baseline->next), deleted);
 	reconciler->has_changed_node = reply.text == NULL;
 	free(reconciler->deleted);
 	reconciler->deleted = deleted;
-	free(command);
 	free(reply.answer);
 	return !reconciler->has_changed_node;
 }
@@ -292,12 +286,10 @@ static void note_unknown(struct ctl_reconciler *reconciler, struct ctl_diff *dif
 
 static char *ask_room(const struct ctl_reconciler *reconciler, unsigned more)
 {
-	char *command = ctl_heap_print("log room %u", more);
-	struct reply reply = ask(reconciler, command);
+	struct reply reply = ask(reconciler, "log room %u", more);
 	bool is_refused = reply.answer != NULL && reply.text == NULL;
 	char *lacks = is_refused ? ctl_heap_print("%s", reply.error) : NULL;
 
-	free(command);
 	free(reply.answer);
 	return lacks;
 }
