@@ -144,7 +144,7 @@ void ctl_state_node_add(struct request *request)
 	if (!read_newcomer(request, &node))
 		return;
 	ctl_state_node_set(request->state, &node);
-	ctl_state_give(request->outcome, "node", json_integer(node.node));
+	ctl_json_set(request->outcome->values, "node", json_integer(node.node));
 }
 
 /*
@@ -204,8 +204,8 @@ void ctl_state_node_admit(struct request *request)
 	*slot = invitation;
 	state->invitation_count += state->invitation_count < STATE_INVITATIONS_MAX;
 	ctl_state_node_set(state, &node);
-	ctl_state_give(request->outcome, "node", json_integer(node.node));
-	ctl_state_give(request->outcome, "public_key", json_string(public_key));
+	ctl_json_set(request->outcome->values, "node", json_integer(node.node));
+	ctl_json_set(request->outcome->values, "public_key", json_string(public_key));
 }
 
 /* The record's node as the state has it; its addresses are empty if it has none. */

@@ -125,8 +125,6 @@ void ctl_state_outcome_show(const struct outcome *outcome, bool repeated,
 /** Refuse the record. @return false, for `return ctl_state_refuse(...)`. */
 bool ctl_state_refuse(struct outcome *outcome, const char *problem, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/** Add to the values: takes the reference. */
-void ctl_state_give(struct outcome *outcome, const char *name, json_t *value);
 
 /* ---- text.c ---- */
 

@@ -461,7 +461,7 @@ static void give_groups(const struct request *request, const struct ctl_state_lo
 
 	for (uint32_t i = 0; i < log->partition_count; i++)
 		ctl_json_append(groups, json_integer(log->partitions[i].group));
-	ctl_state_give(request->outcome, "groups", groups);
+	ctl_json_set(request->outcome->values, "groups", groups);
 }
 
 void ctl_state_log_create(struct request *request)

@@ -128,7 +128,7 @@ bool ctl_state_check_no_member_change(const struct request *request, const char 
 
 	if (other == NULL)
 		return true;
-	ctl_state_give(request->outcome, "operation", ctl_json_whole(other->id));
+	ctl_json_set(request->outcome->values, "operation", ctl_json_whole(other->id));
 	return ctl_state_refuse(request->outcome, "operation-runs",
 				"the members of log '%s' are being changed by operation %llu: wait "
 				"for it, or cancel it",

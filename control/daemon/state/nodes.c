@@ -15,7 +15,7 @@ void ctl_state_node_drain(struct request *request)
 		return;
 	operation = ctl_state_operation_running(request->state, "", node);
 	if (operation != NULL) {
-		ctl_state_give(request->outcome, "operation", ctl_json_whole(operation->id));
+		ctl_json_set(request->outcome->values, "operation", ctl_json_whole(operation->id));
 		(void)ctl_state_refuse(
 			request->outcome, "operation-runs",
 			"node %u is being drained by operation %llu: wait for it, or cancel it",

@@ -165,7 +165,7 @@ struct ctl_operation *ctl_state_operation_begin(const struct request *request,
 	QR_ASSERT(operation->args != NULL);
 	qr_text_copy(operation->by, sizeof(operation->by), request->by);
 	state->operations[state->operation_count++] = operation;
-	ctl_state_give(request->outcome, "operation", ctl_json_whole(request->offset));
+	ctl_json_set(request->outcome->values, "operation", ctl_json_whole(request->offset));
 	return operation;
 }
 

@@ -96,11 +96,6 @@ bool ctl_state_refuse(struct outcome *outcome, const char *problem, const char *
 	return false;
 }
 
-void ctl_state_give(struct outcome *outcome, const char *name, json_t *value)
-{
-	ctl_json_set(outcome->values, name, value);
-}
-
 enum qr_error ctl_state_outcome(const struct ctl_state *state, const char *id,
 				struct ctl_outcome *ret_outcome)
 {
