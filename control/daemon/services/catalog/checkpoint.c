@@ -15,8 +15,10 @@ struct ctl_copy *ctl_copy_create(void)
 	return copy;
 }
 
-void ctl_copy_destroy(struct ctl_copy *copy)
+void ctl_copy_destroy(void *state)
 {
+	struct ctl_copy *copy = state;
+
 	if (copy == NULL)
 		return;
 	ctl_registry_destroy(copy->registry);
@@ -93,15 +95,10 @@ static void *finish(void *draft)
 	return draft;
 }
 
-static void discard(void *draft)
-{
-	ctl_copy_destroy(draft);
-}
-
 const struct ctl_checkpoint_codec ctl_copy_codec = {
 	.piece = next_piece,
 	.release = release,
 	.add = add,
 	.finish = finish,
-	.discard = discard,
+	.discard = ctl_copy_destroy,
 };

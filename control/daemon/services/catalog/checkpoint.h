@@ -16,8 +16,8 @@ struct ctl_copy {
 };
 
 struct ctl_copy *ctl_copy_create(void);
-/** NULL is fine. */
-void ctl_copy_destroy(struct ctl_copy *copy);
+/** NULL is fine. The ledger and the codec call it with a `struct ctl_copy`. */
+void ctl_copy_destroy(void *state);
 /** @return false: it was a piece, which has no outcome. */
 bool ctl_copy_apply(struct ctl_copy *copy, uint64_t offset, const void *record, size_t size_bytes,
 		    struct ctl_outcome *ret_outcome);

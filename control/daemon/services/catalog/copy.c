@@ -70,11 +70,6 @@ static void *create(void)
 	return ctl_copy_create();
 }
 
-static void destroy(void *copy)
-{
-	ctl_copy_destroy(copy);
-}
-
 static void apply(void *copy, uint64_t offset, const void *record, size_t size_bytes,
 		  struct ctl_outcome *ret_outcome)
 {
@@ -125,7 +120,7 @@ const struct ctl_ledger_machine ctl_catalog_machine = {
 	.skips_history = true,
 	.version = CTL_REGISTRY_VERSION,
 	.create = create,
-	.destroy = destroy,
+	.destroy = ctl_copy_destroy,
 	.apply = apply,
 	.next = next,
 	.was_last = was_last,

@@ -26,17 +26,16 @@ static bool take_order(const struct ctl_http_call *call, const struct ctl_proxy_
 	if (request->method == NULL)
 		request->method = request->length > 0 ? "POST" : "GET";
 	if (!ctl_http_may_relay(request->method)) {
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "name a method such as GET or POST; CONNECT and TRACE are refused",
-				 "a call cannot have the method '%.32s'", request->method);
-		return false;
+		return ctl_http_problem(
+			call->answer, 400, "bad-argument",
+			"name a method such as GET or POST; CONNECT and TRACE are refused",
+			"a call cannot have the method '%.32s'", request->method);
 	}
 	if (!ctl_http_is_field(type) || strlen(type.value) > TYPE_MAX) {
-		ctl_http_problem(
+		return ctl_http_problem(
 			call->answer, 400, "bad-argument", "name a type such as text/plain",
 			"the type of the body has a control character, or more than %d bytes",
 			TYPE_MAX);
-		return false;
 	}
 	for (unsigned i = 0; i < request->field_count && kept < CTL_HTTP_FIELDS_MAX - 1; i++) {
 		if (ctl_headers_is_trail(request->fields[i].name))

@@ -40,10 +40,9 @@ static bool read_time(const struct ctl_http_call *call, const char *name, uint64
 	*value_ms = text[strspn(text, "0123456789")] == '\0' ? strtoull(text, NULL, 10) : 0;
 	if (*value_ms >= 1 && *value_ms <= TIME_MAX_MS)
 		return true;
-	ctl_http_problem(call->answer, 400, "bad-argument",
-			 "give a whole number of milliseconds from 1 to 86400000",
-			 "the header %s is '%.32s'", name, text);
-	return false;
+	return ctl_http_problem(call->answer, 400, "bad-argument",
+				"give a whole number of milliseconds from 1 to 86400000",
+				"the header %s is '%.32s'", name, text);
 }
 
 static bool check(const struct ctl_http_call *call, const struct ctl_plan_source *source)

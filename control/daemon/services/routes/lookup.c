@@ -74,17 +74,12 @@ json_t *ctl_services_lookup(const struct ctl_http_call *call, const struct ctl_l
 void ctl_services_get_instances(const struct ctl_http_call *call)
 {
 	struct ctl_lookup_query lookup;
-	size_t size_bytes;
-	char *text;
 
 	if (!ctl_services_query(call, &lookup))
 		return;
-	text = look_up(call, &lookup, &size_bytes);
-	if (text == NULL)
-		return;
-	call->answer->text = text;
-	call->answer->text_bytes = size_bytes;
-	call->answer->type = "application/json";
+	call->answer->text = look_up(call, &lookup, &call->answer->text_bytes);
+	if (call->answer->text != NULL)
+		call->answer->type = "application/json";
 }
 
 void ctl_services_get_instance(const struct ctl_http_call *call)

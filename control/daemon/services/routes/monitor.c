@@ -71,12 +71,8 @@ void ctl_monitor_answer(const struct ctl_http_call *call, const char *service)
 	ctl_survey_fini(&survey);
 }
 
-static void get_all(const struct ctl_http_call *call)
-{
-	ctl_monitor_answer(call, NULL);
-}
-
-static void get_one(const struct ctl_http_call *call)
+/* The route for all services has no name in its path. */
+static void get_report(const struct ctl_http_call *call)
 {
 	ctl_monitor_answer(call, call->request->parts[0]);
 }
@@ -162,11 +158,11 @@ static void get_events(const struct ctl_http_call *call)
 /* clang-format off */
 static const struct ctl_http_route routes[] = {
 	{ACTION(GET, "/v1/service-monitor", NULL, "limit", "monitorServices", "How all services are doing"),
-	 get_all, CTL_RULE_SERVICE_READ, TEXT("services",
+	 get_report, CTL_RULE_SERVICE_READ, TEXT("services",
 	      ANSWERS(OBJECT(200, "At most 'limit' services, failing ones first", ctl_monitor_report)),
 	      .problems = "bad-number")},
 	{ACTION(GET, "/v1/services/{service}/monitor", NULL, "limit", "monitorService", "How a service and its instances are doing"),
-	 get_one, CTL_RULE_SERVICE_READ, TEXT("services",
+	 get_report, CTL_RULE_SERVICE_READ, TEXT("services",
 	      ANSWERS(OBJECT(200, "The service with at most 'limit' instances, failing ones first", ctl_monitor_report)),
 	      .problems = "no-such-service bad-name bad-number")},
 	{ACTION(GET, "/v1/service-breaker-events", NULL, "service from limit", "getBreakerEvents", "The breakers of this daemon as they open and close"),

@@ -57,19 +57,17 @@ static bool read_number(const struct pair *pair, uint64_t min, uint64_t max, uin
 {
 	if (ctl_units_parse_u64(pair->value, max, ret_number) == QR_OK && *ret_number >= min)
 		return true;
-	ctl_http_problem(
+	return ctl_http_problem(
 		pair->answer, 400, "bad-number", CORRECT,
 		"'%s' in the query is '%.64s' and has to be a whole number from %llu to %llu",
 		pair->name, pair->value, (unsigned long long)min, (unsigned long long)max);
-	return false;
 }
 
 static bool refuse_word(const struct pair *pair, const char *words)
 {
-	ctl_http_problem(pair->answer, 400, "bad-argument", CORRECT,
-			 "'%s' in the query is '%.64s' and has to be %s", pair->name, pair->value,
-			 words);
-	return false;
+	return ctl_http_problem(pair->answer, 400, "bad-argument", CORRECT,
+				"'%s' in the query is '%.64s' and has to be %s", pair->name,
+				pair->value, words);
 }
 
 static bool read_health(const struct pair *pair, enum ctl_lookup_health *ret_health)
@@ -93,9 +91,8 @@ static bool add_tag(const struct pair *pair, struct ctl_lookup_query *lookup)
 		lookup->tags[lookup->tag_count++] = pair->value;
 		return true;
 	}
-	ctl_http_problem(pair->answer, 400, "bad-argument", "leave some of them out",
-			 "the query names more than %d tags", CTL_LOOKUP_TAGS_MAX);
-	return false;
+	return ctl_http_problem(pair->answer, 400, "bad-argument", "leave some of them out",
+				"the query names more than %d tags", CTL_LOOKUP_TAGS_MAX);
 }
 
 bool ctl_services_query_take(struct ctl_services_query *query, const char *name, const char *value,
@@ -140,10 +137,9 @@ bool ctl_services_query_end(struct ctl_services_query *query, struct ctl_http_an
 	struct ctl_lookup_query *lookup = &query->lookup;
 
 	if (query->has_wait && !query->has_index) {
-		ctl_http_problem(answer, 400, "bad-argument",
-				 "add the 'index' of an earlier answer, or leave 'wait' out",
-				 "'wait' in the query needs 'index'");
-		return false;
+		return ctl_http_problem(answer, 400, "bad-argument",
+					"add the 'index' of an earlier answer, or leave 'wait' out",
+					"'wait' in the query needs 'index'");
 	}
 	if (query->has_index && !query->has_wait)
 		lookup->wait_ns = CTL_LOOKUP_WAIT_S * QR_SECOND;

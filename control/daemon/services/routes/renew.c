@@ -63,10 +63,10 @@ static bool read_renewal(const struct ctl_http_call *call, const json_t *item,
 	const char *id = json_string_value(json_object_get(item, "id"));
 
 	if (service == NULL || id == NULL || json_object_size(item) != 2) {
-		ctl_http_problem(call->answer, 400, "bad-argument",
-				 "correct it; /openapi.json describes the body",
-				 "a renewal has the texts 'service' and 'id', and nothing else");
-		return false;
+		return ctl_http_problem(
+			call->answer, 400, "bad-argument",
+			"correct it; /openapi.json describes the body",
+			"a renewal has the texts 'service' and 'id', and nothing else");
 	}
 	*ret_renewal = (struct ctl_renewal){.service = service, .id = id};
 	return ctl_services_check_names(service, id, call->answer) &&

@@ -272,9 +272,8 @@ static bool fetch(const struct ctl_http_call *call, struct ctl_proxy_reply *ret_
 		return false;
 	body = json_object_get(call->request->body, "body");
 	if (json_is_number(body) || json_is_boolean(body)) {
-		ctl_http_problem(call->answer, 400, "bad-argument", "put it in quotes",
-				 "'body' has to be a text, an object or a list");
-		return false;
+		return ctl_http_problem(call->answer, 400, "bad-argument", "put it in quotes",
+					"'body' has to be a text, an object or a list");
 	}
 	if (body != NULL && !json_is_string(body))
 		json = json_dumps(body, JSON_COMPACT);
