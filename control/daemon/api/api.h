@@ -120,12 +120,9 @@ bool ctl_api_has_node(const struct ctl_http_call *call, qr_node node);
  */
 bool ctl_api_can_be_at(const struct ctl_http_call *call, const struct ctl_address *host,
 		       struct qr_ip link, qr_node moving);
-/** ctl_api_command for a record that gives a new node its number. */
+/** ctl_api_command for a record that gives a new node its number. Takes `args`. */
 bool ctl_api_enter_node(const struct ctl_http_call *call, const char *type, json_t *args,
 			struct ctl_ledger_result *ret_result);
-/** The part of that which offers the state a number. Takes `args`. */
-bool ctl_api_number_node(const struct ctl_http_call *call, const char *type, json_t *args,
-			 struct ctl_ledger_result *ret_result);
 /** Release numbers in advance if few are unused, because a node may be down at the next join. */
 void ctl_api_release_numbers(const struct ctl_http_call *call);
 /** The configuration file of a new node, without its own settings; to free(). */

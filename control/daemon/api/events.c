@@ -54,42 +54,32 @@ static json_t *read_more(struct ctl_api_feed *feed)
  * begins. An error behind the first ones is for whoever asks on from there.
  */
 static enum qr_error read_page(struct ctl_ledger *ledger, uint64_t *next, uint64_t limit,
-			       json_t **ret_page)
+			       json_t *page)
 {
-	json_t *page = json_array();
-	enum qr_error error = QR_OK;
-	size_t before;
+	enum qr_error error;
+	size_t count;
 
 	do {
 		json_t *more = NULL;
 
-		before = json_array_size(page);
-		error = ctl_ledger_events(ledger, *next, (uint32_t)(limit - before), &more);
+		error = ctl_ledger_events(ledger, *next, (uint32_t)(limit - json_array_size(page)),
+					  &more);
 		if (error != QR_OK)
 			break;
+		count = json_array_size(more);
+		if (count > 0)
+			*next = ctl_json_number(json_array_get(more, count - 1), "offset") + 1;
 		(void)json_array_extend(page, more);
 		json_decref(more);
-		if (json_array_size(page) > before) {
-			const json_t *last = json_array_get(page, json_array_size(page) - 1);
-
-			*next = (uint64_t)json_integer_value(json_object_get(last, "offset")) + 1;
-		}
-	} while (json_array_size(page) > before && json_array_size(page) < limit);
-	if (json_array_size(page) > 0)
-		error = QR_OK;
-	if (error == QR_OK) {
-		*ret_page = page;
-	} else {
-		json_decref(page);
-	}
-	return error;
+	} while (count > 0 && json_array_size(page) < limit);
+	return json_array_size(page) > 0 ? QR_OK : error;
 }
 
 /* The ledger makes them of records; openapi.json has what is in one. */
 static const struct ctl_resource event_resource = {.name = "Event"};
 
 #define EVENTS(X)                                                                                  \
-	X(LIST, events, "", page, .of = &event_resource)                                           \
+	X(LIST, events, "", json_incref(page), .of = &event_resource)                              \
 	X(WHOLE, next, "'from' of the next page", next)
 const struct ctl_resource ctl_api_events = CTL_RESOURCE("Events", EVENTS);
 
@@ -104,9 +94,9 @@ static void refuse_gone(const struct ctl_http_call *call, uint64_t from)
 static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_t limit,
 			bool may_skip)
 {
-	json_t *page = NULL;
+	json_t *page = json_array();
 	uint64_t next = from;
-	enum qr_error error = read_page(call->daemon->ledger, &next, limit, &page);
+	enum qr_error error = read_page(call->daemon->ledger, &next, limit, page);
 
 	while (error == QR_OUT_OF_RANGE && may_skip) {
 		struct ctl_ledger_health health;
@@ -115,21 +105,20 @@ static void answer_page(const struct ctl_http_call *call, uint64_t from, uint64_
 		if (health.start <= next)
 			break;
 		next = health.start;
-		error = read_page(call->daemon->ledger, &next, limit, &page);
+		error = read_page(call->daemon->ledger, &next, limit, page);
 	}
 	if (error == QR_OUT_OF_RANGE) {
 		refuse_gone(call, from);
-		return;
-	}
-	if (error != QR_OK) {
+	} else if (error != QR_OK) {
 		ctl_http_problem(call->answer, 503, "undecided",
 				 "try again; GET /readyz?verbose=1 says what is wrong",
 				 "the control log cannot be read now: %s", qr_error_text(error));
 		call->answer->retry_after_s = 1;
-		return;
+	} else {
+		hide_identity(call->daemon->gate, &call->request->caller, page);
+		call->answer->json = CTL_OBJECT(EVENTS);
 	}
-	hide_identity(call->daemon->gate, &call->request->caller, page);
-	call->answer->json = CTL_OBJECT(EVENTS);
+	json_decref(page);
 }
 
 /* ---- both ---- */

@@ -164,17 +164,6 @@ static json_t *read_addresses(const struct ctl_http_call *call, qr_node moving)
 	return json_copy(call->request->body);
 }
 
-bool ctl_api_enter_node(const struct ctl_http_call *call, const char *type, json_t *args,
-			struct ctl_ledger_result *ret_result)
-{
-	if (!ctl_api_number_node(call, type, args, ret_result))
-		return false;
-	/* so that it can take over any log; in vain: when one is to change */
-	if (!ctl_http_flag(call->request, "dry_run"))
-		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
-	return true;
-}
-
 #define NUMBER(X) X(NODE, node, "", node)
 const struct ctl_resource ctl_api_node_number = CTL_RESOURCE("NodeNumber", NUMBER);
 

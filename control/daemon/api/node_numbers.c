@@ -131,8 +131,8 @@ static bool is_exhausted(const struct ctl_http_call *call, const char *type, con
 	return is_refused;
 }
 
-bool ctl_api_number_node(const struct ctl_http_call *call, const char *type, json_t *args,
-			 struct ctl_ledger_result *ret_result)
+bool ctl_api_enter_node(const struct ctl_http_call *call, const char *type, json_t *args,
+			struct ctl_ledger_result *ret_result)
 {
 	struct survey survey = release(call, 0);
 
@@ -141,8 +141,14 @@ bool ctl_api_number_node(const struct ctl_http_call *call, const char *type, jso
 		ctl_json_set(args, "reuse", ctl_json_nodes(survey.vacant));
 		ctl_json_set(args, "group", ctl_json_whole(survey.generation));
 	}
-	if (survey.listed == 0 || !is_exhausted(call, type, args))
-		return ctl_api_command(call, type, args, ret_result);
+	if (survey.listed == 0 || !is_exhausted(call, type, args)) {
+		bool is_entered = ctl_api_command(call, type, args, ret_result);
+
+		/* so that it can take over any log; in vain: when one is to change */
+		if (is_entered && !ctl_http_flag(call->request, "dry_run"))
+			(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
+		return is_entered;
+	}
 	json_decref(args);
 	if (survey.awaited != 0) {
 		ctl_http_problem(call->answer, 409, "nodes-exhausted", "start or remove that node",

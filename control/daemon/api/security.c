@@ -43,19 +43,14 @@ static json_t *needed_json(struct ctl_ledger *ledger)
 	  needed_json(call->daemon->ledger))
 const struct ctl_resource ctl_api_security = CTL_RESOURCE("Security", SECURITY);
 
-static void answer(const struct ctl_http_call *call, const struct ctl_picture *picture,
-		   enum seal_mode mode)
-{
-	call->answer->json = CTL_OBJECT(SECURITY);
-}
-
 void ctl_api_get_security(const struct ctl_http_call *call)
 {
 	const struct ctl_picture *picture = ctl_api_picture(call);
+	enum seal_mode mode = ctl_gate_mode(call->daemon->gate);
 
 	if (picture == NULL)
 		return;
-	answer(call, picture, ctl_gate_mode(call->daemon->gate));
+	call->answer->json = CTL_OBJECT(SECURITY);
 	ctl_watch_release(call->daemon->watch, picture);
 }
 
@@ -138,7 +133,8 @@ void ctl_api_put_security(const struct ctl_http_call *call)
 	    ctl_api_command(call, "security.mode",
 			    json_pack("{s:s}", "mode", seal_mode_name(asked.mode)), NULL)) {
 		mode = ctl_gate_mode(daemon->gate);
-		answer(call, picture, mode > asked.mode ? mode : asked.mode);
+		mode = mode > asked.mode ? mode : asked.mode;
+		call->answer->json = CTL_OBJECT(SECURITY);
 	}
 	ctl_watch_release(daemon->watch, picture);
 }

@@ -69,11 +69,10 @@ static bool take_type(const struct ctl_http_call *call, struct ctl_body *body)
 		if (type == NULL || ctl_http_is_type(type, types[i].name))
 			return true;
 	}
-	ctl_http_problem(call->answer, 415, "type-unknown",
-			 "send text/plain, application/json, application/x-ndjson, or "
-			 "application/octet-stream for one record",
-			 "the request's body is of the type '%.64s'", type);
-	return false;
+	return ctl_http_problem(call->answer, 415, "type-unknown",
+				"send text/plain, application/json, application/x-ndjson, or "
+				"application/octet-stream for one record",
+				"the request's body is of the type '%.64s'", type);
 }
 
 static bool take_headers(const struct ctl_http_call *call, struct ctl_append_choices *choices)
@@ -145,11 +144,11 @@ bool ctl_records_parse(const struct ctl_http_call *call, struct ctl_body *body)
 	enum qr_error error;
 
 	if (body->type != CTL_BODY_BINARY && ctl_http_is_wide(type)) {
-		ctl_http_problem(call->answer, 415, "type-unknown",
-				 "convert the body to UTF-8, or send application/octet-stream for "
-				 "one record",
-				 "a body of the type '%.64s' cannot be cut into records", type);
-		return false;
+		return ctl_http_problem(
+			call->answer, 415, "type-unknown",
+			"convert the body to UTF-8, or send application/octet-stream for "
+			"one record",
+			"a body of the type '%.64s' cannot be cut into records", type);
 	}
 	body->reserve = reserve;
 	body->context = call;
