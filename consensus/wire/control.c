@@ -5,12 +5,7 @@
 
 #define DIGITS_MAX 18
 
-struct cursor {
-	const char *at;
-	const char *end;
-};
-
-static bool take_text(struct cursor *cursor, const char *text)
+static bool take_text(struct qr_reader *cursor, const char *text)
 {
 	size_t length = strlen(text);
 
@@ -20,7 +15,7 @@ static bool take_text(struct cursor *cursor, const char *text)
 	return true;
 }
 
-static bool take_number(struct cursor *cursor, uint64_t *ret_number, const char *suffix)
+static bool take_number(struct qr_reader *cursor, uint64_t *ret_number, const char *suffix)
 {
 	unsigned digits = 0;
 
@@ -35,14 +30,14 @@ static bool take_number(struct cursor *cursor, uint64_t *ret_number, const char 
 
 bool wire_control_is_urgent(struct qr_span record)
 {
-	const char *text = (const char *)record.data;
+	struct qr_reader cursor = qr_reader_over(record.data, record.size_bytes);
 
-	return take_text(&(struct cursor){text, text + record.size_bytes}, WIRE_URGENT_PREFIX);
+	return take_text(&cursor, WIRE_URGENT_PREFIX);
 }
 
 bool wire_piece_parse(const void *record, size_t size_bytes, struct wire_piece *ret_piece)
 {
-	struct cursor cursor = {record, (const char *)record + size_bytes};
+	struct qr_reader cursor = qr_reader_over(record, size_bytes);
 	struct wire_piece piece;
 	uint64_t last;
 
@@ -59,7 +54,7 @@ bool wire_piece_parse(const void *record, size_t size_bytes, struct wire_piece *
 	    piece.base.next > piece.at.next || piece.base.cost_bytes > piece.at.cost_bytes)
 		return false;
 	piece.is_last = last == 1;
-	piece.text = cursor.at;
+	piece.text = (const char *)cursor.at;
 	piece.text_bytes = (size_t)(cursor.end - cursor.at) - 1;
 	*ret_piece = piece;
 	return true;

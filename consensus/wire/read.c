@@ -74,11 +74,7 @@ enum qr_error wire_get_read(const struct wire_message *message, struct wire_read
 		read.resume_offset = qr_read_u32(&reader);
 		wire_require(&reader, read.resume_offset != 0);
 	}
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-
-	*ret_read = read;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_read, &read, sizeof(read));
 }
 
 void wire_put_records(struct qr_writer *writer, qr_group group, const struct wire_records *records)

@@ -71,8 +71,5 @@ enum qr_error wire_get_receipt(const struct wire_message *message, struct wire_r
 	for (uint32_t w = 0; w < WORDS; w++)
 		receipt.arrived[w] = qr_read_u64(&reader);
 	wire_require(&reader, message->group == 0 && receipt.credit_bytes != 0);
-	if (!wire_message_is_whole(&reader))
-		return QR_MALFORMED;
-	*ret_receipt = receipt;
-	return QR_OK;
+	return wire_message_accept(&reader, ret_receipt, &receipt, sizeof(receipt));
 }
