@@ -19,11 +19,6 @@ static const struct qr_cursor *committed(const struct dp_group *group, uint32_t 
 	return dp_cursor_at(&group->partition->cursors, slot, group->partition->applied);
 }
 
-static bool is_same_name(const char *a, const char *b)
-{
-	return strlen(a) == strlen(b) && memcmp(a, b, strlen(a)) == 0;
-}
-
 /** The first slot from `slot` on with a consumer group's committed cursor, or DP_ROW_NONE. */
 static uint32_t next_listed(const struct dp_group *group, uint32_t slot)
 {
@@ -112,10 +107,10 @@ static uint32_t count_reserved(const struct dp_partition_state *state, const cha
 		const char *claimed = claimed_name(parts[p]);
 		uint32_t first = 0;
 
-		if (claimed[0] == '\0' || is_same_name(claimed, name) ||
+		if (claimed[0] == '\0' || strcmp(claimed, name) == 0 ||
 		    dp_cursors_find(&state->cursors, claimed, state->last) != DP_ROW_NONE)
 			continue;
-		while (!is_same_name(claimed_name(parts[first]), claimed))
+		while (strcmp(claimed_name(parts[first]), claimed) != 0)
 			first++;
 		count += first == p;
 	}

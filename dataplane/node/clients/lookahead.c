@@ -202,23 +202,27 @@ static void take_entry(struct dp_lookahead *ahead, const struct store_location *
 	ahead->index++;
 }
 
-/** Bring the read's cold reader to the entry at `index`. */
-static enum qr_error read_cold(struct dp_core *core, struct dp_read *read, qr_index index)
+/** Get the entry at `index` from the archive, the window, or the read's cold reader. */
+static enum qr_error find_entry(struct dp_core *core, struct dp_read *read, qr_index index,
+				struct store_location *ret_at, struct qr_span *ret_bytes)
 {
 	enum qr_error error = QR_OK;
 
+	if (index <= store_log_origin(read->group->log).index)
+		return dp_recall_for(core, read, index, ret_at, ret_bytes);
+	if (store_window_entry(read->group->log, index, ret_at, ret_bytes) == QR_OK)
+		return QR_OK;
 	if (dp_damage_is_repairing(core, read->group))
 		return QR_BUSY;
-	if (read->reader == NULL) {
-		read->reader = dp_reader_acquire(core, read->group);
-		if (read->reader == NULL)
-			return QR_AGAIN;
-		store_reader_start_index(read->reader->reader, read->group->log, index,
-					 dp_reader_tag(core, read->reader));
-	}
+	if (read->reader == NULL)
+		read->reader = dp_reader_open(core, read->group, index);
+	if (read->reader == NULL)
+		return QR_AGAIN;
 	while (error == QR_OK &&
 	       !(read->reader->has_entry && read->reader->location.index == index))
 		error = dp_reader_next(core, read->reader);
+	*ret_at = read->reader->location;
+	*ret_bytes = read->reader->bytes;
 	return error;
 }
 
@@ -255,21 +259,10 @@ enum qr_error dp_lookahead_continue(struct dp_core *core, struct dp_read *read)
 		if (has_result &&
 		    (ahead->read_blocks >= wanted_blocks || ahead->until == ahead->limit))
 			return QR_OK;
-		if (ahead->index <= store_log_origin(read->group->log).index) {
-			error = dp_recall_for(core, read, ahead->index, &at, &bytes);
-			if (error != QR_OK)
-				return error;
-			take_entry(ahead, &at, bytes);
-			continue;
-		}
-		if (store_window_entry(read->group->log, ahead->index, &at, &bytes) == QR_OK) {
-			take_entry(ahead, &at, bytes);
-			continue;
-		}
-		error = read_cold(core, read, ahead->index);
+		error = find_entry(core, read, ahead->index, &at, &bytes);
 		if (error != QR_OK)
 			return error;
-		take_entry(ahead, &read->reader->location, read->reader->bytes);
+		take_entry(ahead, &at, bytes);
 	}
 	return QR_AGAIN;
 }

@@ -166,10 +166,8 @@ static enum qr_error enlist(struct dp_core *core, struct dp_group *group,
 /** A part's number exceeds those of all earlier parts, and still rises after a restore. */
 static uint64_t next_number(const struct dp_core *core, const struct dp_group *group)
 {
-	uint64_t time_ns = dp_clock_stamp(core);
+	uint64_t time_ns = qr_later(dp_clock_stamp(core), group->leader.last_time_ns);
 
-	if (time_ns < group->leader.last_time_ns)
-		time_ns = group->leader.last_time_ns;
 	return time_ns / 1000 + group->partition->last + 1;
 }
 

@@ -29,15 +29,6 @@ static void put_chunk_reply(struct qr_writer *writer, const struct dp_reply *rep
 	wire_put_chunk_reply(writer, reply->group, &chunk);
 }
 
-static void put_news(struct qr_writer *writer, const struct dp_wait_answer *answer)
-{
-	const struct wire_news news = {.request = answer->request,
-				       .declined = answer->declined,
-				       .is_full = answer->is_full};
-
-	wire_put_news(writer, &news);
-}
-
 static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_reply *reply)
 {
 	switch (reply->kind) {
@@ -69,7 +60,7 @@ static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_
 		wire_put_members_reply(writer, reply->group, &reply->members);
 		break;
 	case DP_REPLY_NEWS:
-		put_news(writer, &reply->news);
+		wire_put_news(writer, &reply->news);
 		break;
 	case DP_REPLY_CURSOR:
 		dp_cursors_put(core, writer, reply);

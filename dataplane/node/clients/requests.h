@@ -7,6 +7,7 @@
 
 #include "consensus/wire/groups.h"
 #include "consensus/wire/receipt.h"
+#include "consensus/wire/wait.h"
 #include "dataplane/node/clients/parts.h"
 #include "dataplane/node/core.h"
 #include "dataplane/partition/transactions.h"
@@ -44,13 +45,6 @@ enum dp_reply_kind {
 	DP_REPLY_UNDECIDED,
 };
 
-/** The fields of struct wire_news that answer a WAIT. */
-struct dp_wait_answer {
-	uint64_t request;
-	uint64_t declined;
-	bool is_full;
-};
-
 /** With QR_OK, the leader of this term is confirmed, and steps.c judges the step once more. */
 struct dp_step_answer {
 	struct wire_step step;
@@ -78,7 +72,7 @@ struct dp_reply {
 		struct wire_describe describe;
 		struct wire_status status;
 		struct wire_members_reply members;
-		struct dp_wait_answer news;
+		struct wire_news news;
 		struct wire_cursor_reply cursor;
 		struct wire_assignment assignment;
 		struct dp_step_answer step;

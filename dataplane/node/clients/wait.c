@@ -123,7 +123,7 @@ enum qr_error dp_wait_request(struct dp_core *core, const struct wire_message *m
 
 	if (reply == NULL)
 		return error;
-	reply->news = (struct dp_wait_answer){.request = wait.request};
+	reply->news = (struct wire_news){.request = wait.request};
 	for (uint32_t i = 0; i < wait.count && !reply->news.is_full; i++) {
 		struct dp_group *group = find_waitable(core, &wait, i, &from);
 

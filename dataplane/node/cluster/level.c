@@ -84,13 +84,9 @@ void dp_level_tell(struct dp_core *core, const struct dp_peer *peer)
 /** True if this node and all its peers have begun with empty directories. */
 static bool is_cluster_new(const struct dp_core *core)
 {
-	qr_nodes peers = 0;
-
-	for (uint32_t p = 0; p < core->peer_count; p++)
-		peers |= qr_nodes_of(core->peers[p].config.node);
 	return core->published->level.confirmed == WIRE_LEVEL_UNKNOWN &&
 	       core->cluster.levels.learned == WIRE_LEVEL_UNKNOWN &&
-	       (peers & ~qr_nodes_of(0) & ~core->cluster.levels.empty) == 0;
+	       (dp_core_peers(core) & ~core->cluster.levels.empty) == 0;
 }
 
 bool dp_level_receive(struct dp_core *core, const struct dp_peer *peer,

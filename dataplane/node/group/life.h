@@ -213,6 +213,8 @@ unsigned dp_budget_poll_readers(struct dp_core *core, struct store_op *ops, unsi
 void dp_reader_create(struct dp_core *core, struct qr_arena *arena,
 		      const struct dp_core_config *config);
 struct dp_cold_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *group);
+/** The same, and start the reader at this entry. Returns NULL if none is free. */
+struct dp_cold_reader *dp_reader_open(struct dp_core *core, struct dp_group *group, qr_index index);
 /** A reader for a base: one at the read's offset, or a restarted one; NULL if none is free. */
 struct dp_cold_reader *dp_reader_acquire_for(struct dp_core *core, const struct dp_read *read);
 /**

@@ -76,6 +76,17 @@ struct dp_cold_reader *dp_reader_acquire(struct dp_core *core, struct dp_group *
 	return oldest;
 }
 
+struct dp_cold_reader *dp_reader_open(struct dp_core *core, struct dp_group *group, qr_index index)
+{
+	struct dp_cold_reader *reader = dp_reader_acquire(core, group);
+
+	if (reader != NULL) {
+		store_reader_start_index(reader->reader, group->log, index,
+					 dp_reader_tag(core, reader));
+	}
+	return reader;
+}
+
 struct dp_cold_reader *dp_reader_acquire_at(struct dp_core *core, struct dp_group *group,
 					    qr_index index)
 {

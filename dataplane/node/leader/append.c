@@ -47,14 +47,8 @@ static bool read_last_time(struct dp_core *core, struct dp_group *group)
 	bool may_wait = core->now_ns - leader->tenure_ns < core->config.election_timeout_ns;
 	enum qr_error error = QR_AGAIN;
 
-	if (leader->time_reader == NULL) {
-		leader->time_reader = dp_reader_acquire(core, group);
-		if (leader->time_reader != NULL) {
-			store_reader_start_index(leader->time_reader->reader, group->log,
-						 store_log_last(group->log),
-						 dp_reader_tag(core, leader->time_reader));
-		}
-	}
+	if (leader->time_reader == NULL)
+		leader->time_reader = dp_reader_open(core, group, store_log_last(group->log));
 	if (leader->time_reader != NULL)
 		error = dp_reader_peek(leader->time_reader);
 	if (error == QR_AGAIN && may_wait)
@@ -82,10 +76,7 @@ static bool learn_last_time(struct dp_core *core, struct dp_group *group)
 /** The next entry's append time: the agreed time, but never before that of the previous entry. */
 static uint64_t next_append_time(const struct dp_core *core, struct dp_group *group)
 {
-	uint64_t time_ns = dp_clock_stamp(core);
-
-	if (time_ns > group->leader.last_time_ns)
-		group->leader.last_time_ns = time_ns;
+	group->leader.last_time_ns = qr_later(group->leader.last_time_ns, dp_clock_stamp(core));
 	return group->leader.last_time_ns;
 }
 
@@ -199,12 +190,6 @@ void dp_append_noop(struct dp_core *core, struct dp_group *group)
 	dp_append_propose(core, group);
 }
 
-void dp_append_empty(struct dp_core *core, struct dp_group *group)
-{
-	if (open_entry(core, group, QR_ENTRY_NOOP, 0) == QR_OK)
-		dp_append_propose(core, group);
-}
-
 enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 			     const struct store_start *start, qr_offset kept)
 {
@@ -236,9 +221,9 @@ enum qr_error dp_append_cutoff(struct dp_core *core, struct dp_group *group, qr_
 	return QR_OK;
 }
 
-enum qr_error dp_append_close_log(struct dp_core *core, struct dp_group *group)
+enum qr_error dp_append_empty(struct dp_core *core, struct dp_group *group, enum qr_entry_kind kind)
 {
-	enum qr_error error = open_entry(core, group, QR_ENTRY_CLOSE, 0);
+	enum qr_error error = open_entry(core, group, kind, 0);
 
 	if (error == QR_OK)
 		dp_append_propose(core, group);

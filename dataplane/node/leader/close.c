@@ -50,7 +50,7 @@ enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group)
 	if (group->partition->close_index != 0 || core->stopping || group->leader.wants_noop ||
 	    !qr_replica_can_propose(group->replica) || !drain(core, group))
 		return QR_BUSY;
-	error = dp_append_close_log(core, group);
+	error = dp_append_empty(core, group, QR_ENTRY_CLOSE);
 	if (error != QR_BUSY)
 		return error == QR_OK ? QR_BUSY : error;
 	/* Thousands of partitions share a few windows: each takes the next one that is free. */

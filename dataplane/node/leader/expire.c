@@ -76,14 +76,11 @@ static enum qr_error read_entry(struct dp_core *core, struct dp_group *group, qr
 {
 	struct dp_expiry *search = &group->leader.expiry;
 
-	if (search->reader == NULL) {
-		if (dp_reader_count_free(core) >= 2) /* clients get the last one */
-			search->reader = dp_reader_acquire(core, group);
-		if (search->reader == NULL)
-			return QR_AGAIN;
-		store_reader_start_index(search->reader->reader, group->log, index,
-					 dp_reader_tag(core, search->reader));
-	}
+	/* Clients get the last free reader. */
+	if (search->reader == NULL && dp_reader_count_free(core) >= 2)
+		search->reader = dp_reader_open(core, group, index);
+	if (search->reader == NULL)
+		return QR_AGAIN;
 	store_reader_seek(search->reader->reader, index);
 	return dp_reader_next(core, search->reader);
 }

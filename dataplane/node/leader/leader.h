@@ -47,11 +47,11 @@ QR_MUST_USE enum qr_error dp_append_configuration(struct dp_core *core, struct d
 						  const struct qr_configuration *configuration);
 QR_MUST_USE enum qr_error dp_append_trim(struct dp_core *core, struct dp_group *group,
 					 const struct store_start *start, qr_offset kept);
-/** Append an empty entry, if there is room for one. */
-void dp_append_empty(struct dp_core *core, struct dp_group *group);
 QR_MUST_USE enum qr_error dp_append_cutoff(struct dp_core *core, struct dp_group *group,
 					   qr_offset offset);
-QR_MUST_USE enum qr_error dp_append_close_log(struct dp_core *core, struct dp_group *group);
+/** Append an entry without a payload, if there is room for one. */
+QR_MUST_USE enum qr_error dp_append_empty(struct dp_core *core, struct dp_group *group,
+					  enum qr_entry_kind kind);
 /** Leadership is lost: drop the pending requests, and send waiting clients to the next leader. */
 void dp_append_lost(struct dp_core *core, struct dp_group *group);
 

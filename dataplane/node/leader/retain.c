@@ -220,7 +220,7 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 	}
 	/* No snapshot can follow an abandoned spill until another entry does. */
 	if (group->leader.held_until_ns != 0)
-		dp_append_empty(core, group);
+		(void)!dp_append_empty(core, group, QR_ENTRY_NOOP);
 	if (dp_expire_tick(core, group, dp_room_is_full(core, group)))
 		group->leader.trim_index = group->status->last;
 	move_start(core, group);

@@ -46,15 +46,11 @@ static enum qr_error read_prefix(struct dp_core *core, struct dp_lookup *lookup,
 	struct dp_cold_reader *reader = lookup->reader;
 	enum qr_error error;
 
-	if (reader == NULL) {
-		/* Leave the last free reader to others. */
-		if (dp_reader_count_free(core) >= 2)
-			reader = lookup->reader = dp_reader_acquire(core, lookup->group);
-		if (reader == NULL)
-			return QR_AGAIN;
-		store_reader_start_index(reader->reader, lookup->group->log, lookup->index,
-					 dp_reader_tag(core, reader));
-	}
+	/* Leave the last free reader to others. */
+	if (reader == NULL && dp_reader_count_free(core) >= 2)
+		reader = lookup->reader = dp_reader_open(core, lookup->group, lookup->index);
+	if (reader == NULL)
+		return QR_AGAIN;
 	/* The reader already has the entry if the previous attempt found no transmit buffer. */
 	error = reader->has_entry ? QR_OK : dp_reader_peek(reader);
 	if (error == QR_OK && reader->location.index != lookup->index)

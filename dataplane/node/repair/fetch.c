@@ -271,10 +271,8 @@ static enum qr_error send_answer(struct dp_core *core, const struct dp_peer *pee
 	if (tx == NULL)
 		return QR_BUSY;
 	room = qr_writer_left(&writer) - WIRE_MESSAGE_HEADER_BYTES - WIRE_FETCHED_BYTES;
-	if (room > fetch->left_bytes)
-		room = fetch->left_bytes;
-	if (fetched->bulk.size_bytes > room)
-		fetched->bulk.size_bytes = room;
+	fetched->bulk.size_bytes =
+		qr_earlier(fetched->bulk.size_bytes, qr_earlier(room, fetch->left_bytes));
 	wire_put_fetched(&writer, fetch->group->config.group, fetched);
 	qr_write_bytes(&writer, fetched->bulk.data, fetched->bulk.size_bytes);
 	dp_send_finish(core, tx, &writer);

@@ -21,9 +21,9 @@
 
 /* ---- stepping consensus ---- */
 
-/** Step consensus with an empty APPEND: the fragment's previous index and term, and no entry. */
-static void step_header(struct dp_core *core, struct dp_group *group, qr_node from,
-			const struct wire_fragment *fragment)
+/** Step consensus with an APPEND made of the fragment's header. `entry` is its entry, or NULL. */
+static void step_append(struct dp_core *core, struct dp_group *group, qr_node from,
+			const struct wire_fragment *fragment, const struct qr_entry *entry)
 {
 	struct qr_message message = {
 		.kind = QR_MESSAGE_APPEND,
@@ -32,29 +32,8 @@ static void step_header(struct dp_core *core, struct dp_group *group, qr_node fr
 		.term = fragment->term,
 		.index = fragment->index - 1,
 		.log_term = fragment->prev_term,
-		.last = fragment->index - 1,
+		.last = entry != NULL ? fragment->index : fragment->index - 1,
 		.next_term = fragment->entry_term,
-		.commit = fragment->commit,
-		.supply = fragment->supply,
-	};
-	struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &message};
-
-	dp_group_step(core, group, &event);
-}
-
-static void step_entry(struct dp_core *core, struct dp_group *group,
-		       const struct wire_fragment *fragment, qr_term prev_term,
-		       const struct qr_entry *entry)
-{
-	struct qr_message message = {
-		.kind = QR_MESSAGE_APPEND,
-		.from = group->follower.stream_from,
-		.to = core->config.node,
-		.term = fragment->term,
-		.index = entry->index - 1,
-		.log_term = prev_term,
-		.last = entry->index,
-		.next_term = entry->term,
 		.entries = entry,
 		.commit = fragment->commit,
 		.supply = fragment->supply,
@@ -103,7 +82,10 @@ static bool take_entry(struct dp_core *core, struct dp_group *group,
 	/* The commit index in the entry stays true for ever, and the sessions rely on it. */
 	if (header.commit < entry->commit)
 		header.commit = entry->commit;
-	step_entry(core, group, &header, prev_term, &summary);
+	header.index = entry->index;
+	header.entry_term = entry->term;
+	header.prev_term = prev_term;
+	step_append(core, group, group->follower.stream_from, &header, &summary);
 	QR_ASSERT(group->status->last >= entry->index);
 	return true;
 }
@@ -142,7 +124,7 @@ static void accept_complete_entries(struct dp_core *core, struct dp_group *group
 		QR_ASSERT(head.index == group->status->last + 1);
 		if (!is_successor(group, &head, prev_term)) {
 			/* The logs diverge: make the leader search for the match again. */
-			step_header(core, group, group->follower.stream_from, fragment);
+			step_append(core, group, group->follower.stream_from, fragment, NULL);
 			dp_ack_reset_stream(group);
 			return;
 		}
@@ -176,7 +158,7 @@ static bool follow_sender(struct dp_core *core, struct dp_group *group, qr_node 
 			  const struct wire_fragment *fragment)
 {
 	if (!is_of_source(group, from, fragment))
-		step_header(core, group, from, fragment);
+		step_append(core, group, from, fragment, NULL);
 	if (!is_of_source(group, from, fragment))
 		return false;
 	group->follower.stream_from = from;
@@ -194,11 +176,11 @@ static bool has_entry(struct dp_core *core, struct dp_group *group,
 	if (fragment->index > group->status->last)
 		return false;
 	if (dp_partition_term(group->partition, fragment->index) != fragment->entry_term) {
-		step_header(core, group, group->follower.stream_from, fragment);
+		step_append(core, group, group->follower.stream_from, fragment, NULL);
 		return fragment->index <= group->status->last;
 	}
 	if (fragment->index > group->status->matched)
-		step_entry(core, group, fragment, fragment->prev_term, &known);
+		step_append(core, group, group->follower.stream_from, fragment, &known);
 	return true;
 }
 
@@ -245,7 +227,7 @@ void dp_follow_fragment(struct dp_core *core, struct dp_group *group, struct dp_
 	if (fragment->index == 0 || fragment->term < group->status->term) {
 		dp_core_drop(core, WIRE_DROP_STALE);
 		if (fragment->index != 0)
-			step_header(core, group, peer->config.node, fragment);
+			step_append(core, group, peer->config.node, fragment, NULL);
 		return;
 	}
 	if (!follow_sender(core, group, peer->config.node, fragment)) {

@@ -226,14 +226,10 @@ static struct dp_cold_reader *take_reader(struct dp_core *core, struct dp_group 
 
 	if (reader != NULL)
 		return reader;
-	reader = dp_reader_acquire(core, group);
+	reader = dp_reader_open(core, group, index);
 	if (reader == NULL && dp_reader_count_free(core) == 0 && is_commit_stalled(core, group) &&
 	    free_a_paced_reader(core))
-		reader = dp_reader_acquire(core, group);
-	if (reader != NULL) {
-		store_reader_start_index(reader->reader, group->log, index,
-					 dp_reader_tag(core, reader));
-	}
+		reader = dp_reader_open(core, group, index);
 	return reader;
 }
 

@@ -118,13 +118,10 @@ enum qr_error dp_core_group_use(const struct dp_core *core, uint32_t position,
 	if (group->phase != DP_PHASE_RUNNING)
 		return QR_OK;
 	ret_use->window_bytes = (uint64_t)core->config.window_blocks * QR_BLOCK_BYTES;
-	ret_use->used_bytes = ret_use->window_bytes;
-	if (store_log_window_limit(group->log) > store_log_tail(group->log)) {
-		free_blocks = store_log_window_limit(group->log) - store_log_tail(group->log);
-		ret_use->used_bytes -= free_blocks * QR_BLOCK_BYTES < ret_use->window_bytes
-					       ? free_blocks * QR_BLOCK_BYTES
-					       : ret_use->window_bytes;
-	}
+	free_blocks = qr_later(store_log_window_limit(group->log), store_log_tail(group->log)) -
+		      store_log_tail(group->log);
+	ret_use->used_bytes = ret_use->window_bytes -
+			      qr_earlier(free_blocks * QR_BLOCK_BYTES, ret_use->window_bytes);
 	ret_use->ready_segments = store_log_ready_segments(group->log);
 	return QR_OK;
 }
@@ -204,10 +201,8 @@ static bool is_following(const struct dp_core *core, struct dp_group *group, uin
 			 const struct qr_follower *follower)
 {
 	qr_ns heard_ns = group->rests ? core->peers[peer].heard_ns : follower->heard_ns;
-	qr_ns silence_ns = 2 * core->config.election_timeout_ns;
+	qr_ns silence_ns = qr_later(2 * core->config.election_timeout_ns, SILENCE_MIN_NS);
 
-	if (silence_ns < SILENCE_MIN_NS)
-		silence_ns = SILENCE_MIN_NS;
 	if (core->now_ns - heard_ns >= silence_ns)
 		return false;
 	return dp_replicate_advances(core, &group->links[peer], follower) ||
