@@ -6,22 +6,12 @@
 #include "dataplane/config/keys.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/config/quantity.h"
 #include "dataplane/config/text.h"
 
 #include <stdlib.h>
 
 #define PORT_MAX 65000u
-
-static bool read_number(const char **text, unsigned long max, unsigned long *ret_value)
-{
-	char *end;
-
-	if (**text < '0' || **text > '9')
-		return false;
-	*ret_value = strtoul(*text, &end, 10);
-	*text = end;
-	return *ret_value <= max;
-}
 
 static bool read_ipv4(const char **text, struct qr_ip *ret_ip)
 {
@@ -29,9 +19,9 @@ static bool read_ipv4(const char **text, struct qr_ip *ret_ip)
 	uint32_t ipv4 = 0;
 
 	for (int i = 0; i < 4; i++) {
-		unsigned long part;
+		uint64_t part;
 
-		if ((i > 0 && *at++ != '.') || !read_number(&at, 255, &part))
+		if ((i > 0 && *at++ != '.') || !dp_config_digits(&at, 255, &part))
 			return false;
 		ipv4 = ipv4 << 8 | (uint32_t)part;
 	}
@@ -88,7 +78,7 @@ void dp_config_set_named(struct dp_node_config *node, struct qr_ip ip)
 }
 
 /** Read NAME:PORT. A mistyped address, such as 10.0.1 or 0x7f.1, is no name. */
-static bool read_name(const char *text, char *ret_name, unsigned long *ret_port)
+static bool read_name(const char *text, char *ret_name, uint64_t *ret_port)
 {
 	size_t length = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 				     "0123456789.-_");
@@ -97,7 +87,7 @@ static bool read_name(const char *text, char *ret_name, unsigned long *ret_port)
 	(void)snprintf(ret_name, DP_CONFIG_HOST_NAME_MAX + 1, "%.*s", (int)length, text);
 	return length <= DP_CONFIG_HOST_NAME_MAX && strspn(text, "0123456789.-") < length &&
 	       inet_aton(ret_name, &(struct in_addr){0}) == 0 && *at++ == ':' &&
-	       read_number(&at, PORT_MAX, ret_port) && *ret_port != 0 && *at == '\0';
+	       dp_config_digits(&at, PORT_MAX, ret_port) && *ret_port != 0 && *at == '\0';
 }
 
 /* ---- what is wrong ---- */
@@ -193,7 +183,7 @@ static enum qr_error parse_name(const struct dp_config_key *key, struct dp_node_
 				const char *text, struct dp_config_problem *problem)
 {
 	char name[sizeof(node->host_name)] = "";
-	unsigned long port;
+	uint64_t port;
 
 	if (!read_name(text, name, &port))
 		return complain(key, text, problem);
@@ -214,7 +204,7 @@ enum qr_error dp_config_address_parse(const struct dp_config_key *key, void *obj
 	bool is_endpoint = key->kind == DP_KIND_ENDPOINT;
 	struct qr_ip ip = {{0}};
 	const char *at = text;
-	unsigned long number = 0;
+	uint64_t number = 0;
 	bool is_good = read_ip(&at, is_endpoint, &ip);
 
 	if (*text == '\0' && key->fallback != NULL) {
@@ -225,7 +215,7 @@ enum qr_error dp_config_address_parse(const struct dp_config_key *key, void *obj
 		unsigned long max = is_endpoint ? PORT_MAX : qr_ip_is_v4(ip) ? 32 : 128;
 
 		is_good = is_good && *at++ == (is_endpoint ? ':' : '/') &&
-			  read_number(&at, max, &number) && number != 0 &&
+			  dp_config_digits(&at, max, &number) && number != 0 &&
 			  (is_endpoint || !qr_ip_is_none(ip));
 	}
 	if (is_good && *at == '\0' && key->kind != DP_KIND_IP &&
@@ -282,14 +272,14 @@ struct dp_config_endpoint dp_config_endpoint(const struct dp_node_config *node, 
 
 static bool read_network(const char **text, struct dp_network *ret_network)
 {
-	unsigned long bits;
+	uint64_t bits;
 
 	if (!read_ip(text, false, &ret_network->ip))
 		return false;
 	bits = qr_ip_is_v4(ret_network->ip) ? 32 : 128;
 	if (**text == '/') {
 		(*text)++;
-		if (!read_number(text, bits, &bits))
+		if (!dp_config_digits(text, bits, &bits))
 			return false;
 	}
 	ret_network->bits = (uint8_t)bits;
@@ -299,20 +289,17 @@ static bool read_network(const char **text, struct dp_network *ret_network)
 /* As snprintf. */
 static size_t print_networks(const struct dp_networks *networks, char *text, size_t text_bytes)
 {
-	char all[DP_CONFIG_NETWORKS_MAX * (INET6_ADDRSTRLEN + sizeof(",/128"))] = "";
-	size_t used = 0;
+	struct dp_page page = {.text = text, .size_bytes = text_bytes};
 
 	for (uint32_t i = 0; i < networks->count; i++) {
 		const struct dp_network *network = &networks->list[i];
 		bool is_host = network->bits == (qr_ip_is_v4(network->ip) ? 32 : 128);
 		char address[INET6_ADDRSTRLEN];
 
-		used += (size_t)snprintf(all + used, sizeof(all) - used,
-					 is_host ? "%s%s" : "%s%s/%u", i == 0 ? "" : ",",
-					 qr_ip_print(network->ip, address), network->bits);
+		dp_put(&page, is_host ? "%s%s" : "%s%s/%u", i == 0 ? "" : ",",
+		       qr_ip_print(network->ip, address), network->bits);
 	}
-	(void)snprintf(text, text_bytes, "%s", all);
-	return used;
+	return page.used_bytes;
 }
 
 enum qr_error dp_config_networks_parse(const struct dp_config_key *key, void *object,
@@ -351,5 +338,6 @@ void dp_config_networks_format(const struct dp_config_key *key, const void *obje
 	struct dp_networks networks;
 
 	memcpy(&networks, (const uint8_t *)object + key->field.offset, sizeof(networks));
+	text[0] = '\0';
 	(void)print_networks(&networks, text, text_bytes);
 }

@@ -81,3 +81,9 @@ void dp_put(struct dp_page *page, const char *format, ...)
 	va_end(arguments);
 	page->used_bytes += written > 0 ? (size_t)written : 0;
 }
+
+void dp_put_nodes(struct dp_page *page, qr_nodes nodes, const char *separator)
+{
+	for (const char *before = ""; nodes != 0; before = separator)
+		dp_put(page, "%s%u", before, qr_nodes_take(&nodes));
+}

@@ -33,5 +33,7 @@ struct dp_page {
 };
 
 void dp_put(struct dp_page *page, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/** Put the numbers of the nodes in ascending order. */
+void dp_put_nodes(struct dp_page *page, qr_nodes nodes, const char *separator);
 
 #endif

@@ -5,6 +5,7 @@
 #include "dataplane/config/keys.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/base/cursor.h"
 #include "dataplane/config/quantity.h"
 #include "dataplane/config/text.h"
 
@@ -72,17 +73,11 @@ static bool is_name_character(char c)
 	       c == '.' || c == '_' || c == '-';
 }
 
+_Static_assert(WIRE_NAME_MAX == QR_NAME_MAX, "one rule for all names");
+
 bool dp_config_name_is_valid(const char *name)
 {
-	size_t length = strlen(name);
-
-	if (length == 0 || length > WIRE_NAME_MAX || name[0] == '.')
-		return false;
-	for (size_t i = 0; i < length; i++) {
-		if (!is_name_character(name[i]))
-			return false;
-	}
-	return true;
+	return qr_name_is_valid((struct qr_span){(const uint8_t *)name, strlen(name)});
 }
 
 /* ---- one function a kind: parse ---- */
@@ -207,18 +202,27 @@ static enum qr_error parse_number(const struct dp_config_key *key, void *object,
 	return QR_OK;
 }
 
-/** Bytes as a person writes them: the largest suffix that leaves no remainder. */
-static void format_size(uint64_t bytes, char *text, size_t text_bytes)
+struct unit {
+	const char *suffix;
+	uint64_t factor;
+};
+
+#define UNITS 5 /* of sizes and of times, the largest first */
+
+static const struct unit sizes[UNITS] = {
+	{"T", 1ull << 40}, {"G", 1 << 30}, {"M", 1 << 20}, {"K", 1 << 10}, {"", 1}};
+static const struct unit times[UNITS] = {
+	{"d", QR_DAY}, {"h", QR_HOUR}, {"m", QR_MINUTE}, {"s", QR_SECOND}, {"ms", QR_MS}};
+
+/** An amount as a person writes it: in the largest unit that leaves no remainder. */
+static void format_amount(const struct unit *units, uint64_t amount, char *text, size_t text_bytes)
 {
-	static const char suffixes[] = {'\0', 'K', 'M', 'G', 'T'};
 	size_t i = 0;
 
-	while (bytes != 0 && bytes % 1024 == 0 && i + 1 < sizeof(suffixes)) {
-		bytes /= 1024;
+	while (i + 1 < UNITS && amount % units[i].factor != 0)
 		i++;
-	}
-	(void)snprintf(text, text_bytes, i == 0 ? "%llu" : "%llu%c", (unsigned long long)bytes,
-		       suffixes[i]);
+	(void)snprintf(text, text_bytes, amount == 0 ? "%llu" : "%llu%s",
+		       (unsigned long long)(amount / units[i].factor), units[i].suffix);
 }
 
 static enum qr_error parse_size(const struct dp_config_key *key, void *object, const char *text,
@@ -229,9 +233,9 @@ static enum qr_error parse_size(const struct dp_config_key *key, void *object, c
 	char multiple[24];
 	uint64_t value;
 
-	format_size(key->min, min, sizeof(min));
-	format_size(key->max, max, sizeof(max));
-	format_size(key->multiple, multiple, sizeof(multiple));
+	format_amount(sizes, key->min, min, sizeof(min));
+	format_amount(sizes, key->max, max, sizeof(max));
+	format_amount(sizes, key->multiple, multiple, sizeof(multiple));
 	if (!dp_config_size(text, &value) || value < key->min || value > key->max) {
 		return dp_config_complain(
 			problem, "%s = '%.80s' is not a size from %s to %s (suffix K, M, G or T)%s",
@@ -246,29 +250,6 @@ static enum qr_error parse_size(const struct dp_config_key *key, void *object, c
 	return QR_OK;
 }
 
-struct duration_unit {
-	const char *suffix;
-	uint64_t ns;
-};
-
-static const struct duration_unit duration_units[] = {
-	{"d", 86400000000000u}, {"h", 3600000000000u}, {"m", 60000000000u},
-	{"s", 1000000000u},	{"ms", QR_MS},
-};
-
-#define DURATION_UNITS (sizeof(duration_units) / sizeof(duration_units[0]))
-
-/** The largest unit that leaves no remainder. */
-static void format_duration(uint64_t ns, char *text, size_t text_bytes)
-{
-	size_t i = 0;
-
-	while (i + 1 < DURATION_UNITS && ns % duration_units[i].ns != 0)
-		i++;
-	(void)snprintf(text, text_bytes, ns == 0 ? "%llu" : "%llu%s",
-		       (unsigned long long)(ns / duration_units[i].ns), duration_units[i].suffix);
-}
-
 static enum qr_error parse_duration(const struct dp_config_key *key, void *object, const char *text,
 				    struct dp_config_problem *problem)
 {
@@ -277,8 +258,8 @@ static enum qr_error parse_duration(const struct dp_config_key *key, void *objec
 	uint64_t ns = 0;
 	bool is_good = dp_config_duration(text, &ns) && ns >= key->min && ns <= key->max;
 
-	format_duration(key->min, min, sizeof(min));
-	format_duration(key->max, max, sizeof(max));
+	format_amount(times, key->min, min, sizeof(min));
+	format_amount(times, key->max, max, sizeof(max));
 	if (!is_good && key->min != 0) {
 		return dp_config_complain(problem,
 					  "%s = '%.80s' is not a duration from %s to %s: give a "
@@ -434,19 +415,6 @@ enum qr_error dp_config_value_parse(const struct dp_config_key *key, void *objec
 
 /* ---- format ---- */
 
-static void format_nodes(qr_nodes nodes, char *text, size_t text_bytes)
-{
-	size_t used = 0;
-
-	text[0] = '\0';
-	while (nodes != 0 && used < text_bytes) {
-		qr_node node = qr_nodes_take(&nodes);
-
-		used += (size_t)snprintf(text + used, text_bytes - used, used == 0 ? "%u" : ",%u",
-					 node);
-	}
-}
-
 void dp_config_value_format(const struct dp_config_key *key, const void *object, char *text,
 			    size_t text_bytes)
 {
@@ -473,10 +441,10 @@ void dp_config_value_format(const struct dp_config_key *key, const void *object,
 			       (unsigned long long)value);
 		break;
 	case DP_KIND_SIZE:
-		format_size(value, text, text_bytes);
+		format_amount(sizes, value, text, text_bytes);
 		break;
 	case DP_KIND_DURATION:
-		format_duration(value * key->multiple, text, text_bytes);
+		format_amount(times, value * key->multiple, text, text_bytes);
 		break;
 	case DP_KIND_IP:
 	case DP_KIND_ENDPOINT:
@@ -487,7 +455,8 @@ void dp_config_value_format(const struct dp_config_key *key, const void *object,
 		dp_config_networks_format(key, object, text, text_bytes);
 		break;
 	case DP_KIND_NODES:
-		format_nodes(value, text, text_bytes);
+		text[0] = '\0';
+		dp_put_nodes(&(struct dp_page){.text = text, .size_bytes = text_bytes}, value, ",");
 		break;
 	}
 }
