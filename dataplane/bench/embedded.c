@@ -184,9 +184,15 @@ static bool are_rules_in_force(const struct dp_bench_embedded *embedded)
 
 static bool is_ready(const struct dp_bench_embedded *embedded)
 {
-	return dp_process_is_recovered(embedded->process) &&
-	       (embedded->options->log_state != DP_BENCH_PREPARED ||
-		dp_process_ready_segments(embedded->process) >= embedded->config.segments_ahead);
+	bool is_prepared = embedded->options->log_state == DP_BENCH_PREPARED;
+	struct dp_core_view view;
+
+	for (unsigned i = 0; dp_process_view(embedded->process, i, &view); i++) {
+		if (!view.recovered ||
+		    (is_prepared && view.ready_segments < embedded->config.segments_ahead))
+			return false;
+	}
+	return true;
 }
 
 enum qr_error dp_bench_embedded_start(struct dp_bench_embedded *embedded,

@@ -8,46 +8,26 @@
 
 #define READ_BYTES (1u << 20)
 
-/** Records of others in an opaque chunk: offsets are counted, content is not ours to read. */
-static bool pass_over(struct dp_bench_group *group, const struct dp_read_batch *batch)
-{
-	bool held = true;
-
-	for (uint32_t i = 0; i < batch->count && held; i++) {
-		held = dp_bench_verify_record(&group->verify, batch->offset + i,
-					      (struct qr_span){0});
-	}
-	return held;
-}
-
-static bool compare(struct dp_bench_group *group, const struct dp_read_batch *batch)
-{
-	struct qr_reader body = qr_reader_over(batch->body.data, batch->body.size_bytes);
-	bool held = true;
-
-	for (uint32_t i = 0; i < batch->count && held; i++) {
-		struct qr_span record = {.size_bytes = qr_read_u32(&body)};
-
-		record.data = qr_read_bytes(&body, record.size_bytes);
-		if (record.data == NULL)
-			record.size_bytes = 0;
-		held = dp_bench_verify_record(&group->verify, batch->offset + i, record);
-	}
-	return held;
-}
-
 static void on_batch(void *context, const struct dp_read_batch *batch)
 {
 	struct dp_bench_group *group = context;
 	struct dp_bench_load *load = group->load;
-	bool held;
+	struct qr_reader body = qr_reader_over(batch->body.data, batch->body.size_bytes);
+	bool held = true;
 
 	if (load->problem[0] != '\0')
 		return;
-	if (batch->kind == WIRE_CHUNK_RECORDS) {
-		held = compare(group, batch);
-	} else {
-		held = pass_over(group, batch);
+	for (uint32_t i = 0; i < batch->count && held; i++) {
+		/* Records of others in an opaque chunk stay empty: only their offsets count. */
+		struct qr_span record = {0};
+
+		if (batch->kind == WIRE_CHUNK_RECORDS) {
+			record.size_bytes = qr_read_u32(&body);
+			record.data = qr_read_bytes(&body, record.size_bytes);
+		}
+		if (record.data == NULL)
+			record.size_bytes = 0;
+		held = dp_bench_verify_record(&group->verify, batch->offset + i, record);
 	}
 	if (!held)
 		dp_bench_load_fail(load, "group %u: %s", group->group, group->verify.problem);

@@ -6,6 +6,7 @@
 
 #include "consensus/base/assert.h"
 #include "dataplane/bench/git.h"
+#include "dataplane/host/clock.h"
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/cpus.h"
 
@@ -101,13 +102,6 @@ void dp_bench_run_destroy_loads(struct dp_bench_run *run)
 
 /* ---- waiting ---- */
 
-static void look_later(qr_ns left)
-{
-	const struct timespec pause = {.tv_nsec = left < LOOK_NS ? (long)left : LOOK_NS};
-
-	(void)nanosleep(&pause, NULL);
-}
-
 /** Before reading back: a load that has finished has failed. */
 static bool has_failed(const struct dp_bench_run *run)
 {
@@ -142,7 +136,7 @@ static bool wait_for_rest(struct dp_bench_run *run, const char *what,
 			return false;
 		if (of != NULL)
 			dp_bench_progress_count(&run->progress, what, sum(run, of), dp_clock_now());
-		look_later(REST_LOOK_NS);
+		dp_time_sleep(REST_LOOK_NS);
 	}
 	return !dp_bench_run_is_interrupted();
 }
@@ -154,7 +148,7 @@ static void wait_until(struct dp_bench_run *run, qr_ns until, const char *what)
 	while ((now = dp_clock_now()) < until && !dp_bench_run_is_interrupted() &&
 	       !has_failed(run)) {
 		dp_bench_progress_count(&run->progress, what, sum(run, dp_bench_load_acked), now);
-		look_later(until - now);
+		dp_time_sleep(qr_earlier(until - now, LOOK_NS));
 	}
 }
 
@@ -196,7 +190,7 @@ static void wait_for_replicas(struct dp_bench_run *run)
 	       dp_bench_embedded_lag_bytes(run->embedded) > DP_BENCH_LAG_BYTES &&
 	       dp_clock_now() < deadline && !dp_bench_run_is_interrupted()) {
 		dp_bench_progress_say(&run->progress, "waiting for a replica that lags");
-		look_later(LOOK_NS);
+		dp_time_sleep(LOOK_NS);
 	}
 }
 

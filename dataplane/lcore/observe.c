@@ -86,19 +86,6 @@ bool dp_process_is_recovered(struct dp_process *process)
 	return true;
 }
 
-uint32_t dp_process_ready_segments(struct dp_process *process)
-{
-	uint32_t fewest = UINT32_MAX;
-
-	for (uint32_t r = 0; r < process->runner_count; r++) {
-		uint32_t ready = __atomic_load_n(&process->runners[r].space.ready_segments,
-						 __ATOMIC_RELAXED);
-
-		fewest = ready < fewest ? ready : fewest;
-	}
-	return fewest;
-}
-
 qr_nodes dp_host_links(const struct dp_host *host)
 {
 	/* The main thread is the only one that publishes. */

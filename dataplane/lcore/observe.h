@@ -72,8 +72,6 @@ bool dp_process_is_recovered(struct dp_process *process);
  * Threads: the main thread.
  */
 bool dp_process_is_turning(struct dp_process *process);
-/** The fewest ready segments in front of any group's tail; UINT32_MAX without groups. */
-uint32_t dp_process_ready_segments(struct dp_process *process);
 /** Links of a hosted node that are down by maintenance. */
 qr_nodes dp_host_links(const struct dp_host *host);
 /** The descriptor of a hosted node's read caches, which stays the node's. -1: they are private. */
