@@ -1,9 +1,11 @@
 /* Lists of CPUs. Owns no state. */
 #include "dataplane/lcore/cpus.h"
 
+#include "dataplane/config/quantity.h"
+#include "dataplane/config/text.h"
+
 #include <sched.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 static void add_range(struct dp_cpus *cpus, unsigned long first, unsigned long last)
@@ -14,21 +16,11 @@ static void add_range(struct dp_cpus *cpus, unsigned long first, unsigned long l
 
 void dp_cpus_parse(const char *text, struct dp_cpus *ret_cpus)
 {
-	ret_cpus->count = 0;
-	for (;;) {
-		char *end;
-		unsigned long first = strtoul(text, &end, 10);
-		unsigned long last = first;
+	struct dp_config_range range;
 
-		if (end == text)
-			return;
-		if (*end == '-')
-			last = strtoul(end + 1, &end, 10);
-		add_range(ret_cpus, first, last);
-		if (*end != ',')
-			return;
-		text = end + 1;
-	}
+	ret_cpus->count = 0;
+	while (dp_config_range_next(&text, UINT32_MAX, &range) == QR_OK)
+		add_range(ret_cpus, range.first, range.last);
 }
 
 bool dp_cpus_has(const struct dp_cpus *cpus, uint16_t cpu)
@@ -115,20 +107,16 @@ cpu_set_t dp_cpus_spare(const struct dp_cpus *pinned, const struct dp_cpus *isol
 
 bool dp_cpus_print(const struct dp_cpus *cpus, char *text, size_t text_bytes)
 {
-	size_t used = 0;
+	struct dp_page page = {.text = text, .size_bytes = text_bytes};
 
 	for (uint32_t i = 0; i < cpus->count;) {
 		uint32_t last = i;
-		int written;
 
 		while (last + 1 < cpus->count && cpus->list[last + 1] == cpus->list[last] + 1)
 			last++;
-		written = snprintf(text + used, text_bytes - used, last > i ? "%s%u-%u" : "%s%u",
-				   i == 0 ? "" : ",", cpus->list[i], cpus->list[last]);
-		if (written < 0 || (size_t)written >= text_bytes - used)
-			return false;
-		used += (size_t)written;
+		dp_put(&page, last > i ? "%s%u-%u" : "%s%u", i == 0 ? "" : ",", cpus->list[i],
+		       cpus->list[last]);
 		i = last + 1;
 	}
-	return used > 0;
+	return page.used_bytes > 0 && page.used_bytes < text_bytes;
 }

@@ -8,6 +8,7 @@
 #include "dataplane/lcore/environment.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/config/text.h"
 #include "dataplane/lcore/cpus.h"
 #include "dataplane/lcore/memory.h"
 #include "dataplane/lcore/plan.h"
@@ -90,14 +91,10 @@ static void add(struct arguments *arguments, const char *text)
 
 static void name_prefix(qr_nodes hosted, char *text, size_t text_bytes)
 {
-	size_t used = (size_t)snprintf(text, text_bytes, "node");
-	bool first = true;
+	struct dp_page page = {.text = text, .size_bytes = text_bytes};
 
-	while (hosted != 0 && used < text_bytes) {
-		used += (size_t)snprintf(text + used, text_bytes - used, first ? "%u" : "-%u",
-					 qr_nodes_take(&hosted));
-		first = false;
-	}
+	dp_put(&page, "node");
+	dp_put_nodes(&page, hosted, "-");
 }
 
 /** EAL ends the process where a thread cannot move to its CPU. */
@@ -140,8 +137,8 @@ static enum qr_error map_lcores(const struct dp_plan *plan, struct arguments *ar
 	struct dp_cpus pinned;
 	struct dp_cpus isolated;
 	char floating[1024];
+	struct dp_page page = {.text = arguments->lcores, .size_bytes = sizeof(arguments->lcores)};
 	enum qr_error error;
-	size_t used;
 
 	dp_cpus_allowed(&allowed);
 	dp_cpus_isolated(&isolated);
@@ -151,22 +148,19 @@ static enum qr_error map_lcores(const struct dp_plan *plan, struct arguments *ar
 	error = check_pinned(plan, &pinned, problem);
 	if (error != QR_OK)
 		return error;
-	used = (size_t)snprintf(arguments->lcores, sizeof(arguments->lcores), "0@(%s)", floating);
-	for (uint32_t i = 0; i < plan->lcores && used < sizeof(arguments->lcores); i++) {
-		char *at = arguments->lcores + used;
-		size_t left = sizeof(arguments->lcores) - used;
-
+	dp_put(&page, "0@(%s)", floating);
+	for (uint32_t i = 0; i < plan->lcores && page.used_bytes < page.size_bytes; i++) {
 		environment->isolated[i] =
 			pinned.count != 0 && dp_cpus_has(&isolated, pinned.list[i]);
 		if (pinned.count != 0) {
-			used += (size_t)snprintf(at, left, ",%u@%u", i + 1, pinned.list[i]);
+			dp_put(&page, ",%u@%u", i + 1, pinned.list[i]);
 		} else {
-			used += (size_t)snprintf(at, left, ",%u@(%s)", i + 1, floating);
+			dp_put(&page, ",%u@(%s)", i + 1, floating);
 		}
 	}
 	environment->lcore_count = plan->lcores;
 	environment->spare_cpus = dp_cpus_spare(&pinned, &isolated);
-	if (used < sizeof(arguments->lcores))
+	if (page.used_bytes < page.size_bytes)
 		return QR_OK;
 	return dp_refuse(problem, QR_CONFIG,
 			 "too many lcores for a machine of %u CPUs: lower [dataplane] lcores",

@@ -11,6 +11,7 @@
  *
  * What a crash leaves: doubt, at the worst. The next start asks again.
  */
+#include "dataplane/config/text.h"
 #include "dataplane/lcore/history.h"
 #include "dataplane/lcore/level.h"
 #include "dataplane/lcore/roster.h"
@@ -99,17 +100,6 @@ static struct dp_founding judge(const struct dp_host *host)
 	return all;
 }
 
-static void list_nodes(char *text, size_t size_bytes, qr_nodes nodes)
-{
-	size_t used = 0;
-
-	text[0] = '\0';
-	while (nodes != 0 && used < size_bytes) {
-		used += (size_t)snprintf(text + used, size_bytes - used, "%s%u",
-					 used == 0 ? "" : ", ", qr_nodes_take(&nodes));
-	}
-}
-
 static void say_whom_it_awaits(struct dp_host *host, qr_nodes awaits)
 {
 	qr_ns now_ns = dp_clock_now();
@@ -122,7 +112,7 @@ static void say_whom_it_awaits(struct dp_host *host, qr_nodes awaits)
 		return;
 	host->founding.last_ns = now_ns;
 	host->founding.told = awaits;
-	list_nodes(nodes, sizeof(nodes), awaits);
+	dp_put_nodes(&(struct dp_page){.text = nodes, .size_bytes = sizeof(nodes)}, awaits, ", ");
 	dp_warn("node %u has an empty data directory and cannot tell whether it is new: it "
 		"waits until it has heard from node %s. Start it. If %s should hold data, "
 		"mount it and start this node again. If no node of this cluster has ever "

@@ -23,15 +23,6 @@
 
 /* ---- start and end ---- */
 
-static uint32_t count_descriptors(const struct dp_lcore *lcore)
-{
-	uint32_t count = 0;
-
-	for (uint32_t r = 0; r < lcore->runner_count; r++)
-		count += lcore->runners[r]->host->links.port_count + 1;
-	return count;
-}
-
 static void add_descriptor(struct dp_lcore *lcore, int fd)
 {
 	if (fd < 0)
@@ -75,7 +66,9 @@ static bool can_be_woken(const struct dp_lcore *lcore)
 
 static enum qr_error find_descriptors(struct dp_lcore *lcore)
 {
-	lcore->descriptors = calloc(count_descriptors(lcore) + 1, sizeof(*lcore->descriptors));
+	size_t count = (size_t)lcore->runner_count * (DP_PORTS_MAX + 1); /* ports and disk */
+
+	lcore->descriptors = calloc(count + 1, sizeof(*lcore->descriptors));
 	if (lcore->descriptors == NULL)
 		return QR_NO_MEMORY;
 	(void)await(lcore, false);

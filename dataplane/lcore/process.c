@@ -125,17 +125,6 @@ static enum qr_error make_lcores(struct dp_process *process)
 	return process->has_semaphores ? QR_OK : QR_NO_MEMORY;
 }
 
-static enum qr_error build_hosts(struct dp_process *process, struct dp_problem *problem)
-{
-	enum qr_error error = QR_OK;
-
-	for (uint32_t h = 0; h < process->host_count && error == QR_OK; h++)
-		error = dp_host_open_ports(&process->hosts[h], problem);
-	for (uint32_t h = 0; h < process->host_count && error == QR_OK; h++)
-		error = dp_host_build(&process->hosts[h], problem);
-	return error;
-}
-
 static enum qr_error build(struct dp_process *process, struct dp_problem *problem)
 {
 	enum qr_error error;
@@ -161,8 +150,10 @@ static enum qr_error build(struct dp_process *process, struct dp_problem *proble
 	}
 	if (error == QR_OK)
 		error = make_shared(process, problem);
-	if (error == QR_OK)
-		error = build_hosts(process, problem);
+	for (uint32_t h = 0; h < process->host_count && error == QR_OK; h++)
+		error = dp_host_open_ports(&process->hosts[h], problem);
+	for (uint32_t h = 0; h < process->host_count && error == QR_OK; h++)
+		error = dp_host_build(&process->hosts[h], problem);
 	if (error == QR_OK)
 		error = make_lcores(process);
 	return error;
