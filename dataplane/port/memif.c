@@ -196,16 +196,13 @@ static int descriptor_of(struct msghdr *header)
 
 static bool send_message(int to, uint8_t *message, int fd)
 {
-	union {
-		struct cmsghdr align;
-		uint8_t bytes[CMSG_SPACE(sizeof(int))];
-	} control = {0};
+	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(int))] = {0};
 	struct iovec span = {message, MESSAGE_BYTES};
 	struct msghdr header = {.msg_iov = &span, .msg_iovlen = 1};
 
 	if (fd >= 0) {
-		header.msg_control = control.bytes;
-		header.msg_controllen = sizeof(control.bytes);
+		header.msg_control = control;
+		header.msg_controllen = sizeof(control);
 		*CMSG_FIRSTHDR(&header) = (struct cmsghdr){
 			.cmsg_len = CMSG_LEN(sizeof(int)),
 			.cmsg_level = SOL_SOCKET,
@@ -236,17 +233,14 @@ static bool admit(struct dp_memif *memif, uint16_t type)
 /** Pass one message on. */
 static enum passed pass(struct dp_memif *memif, int from, int to)
 {
-	union {
-		struct cmsghdr align;
-		uint8_t bytes[CMSG_SPACE(sizeof(int))];
-	} control;
+	_Alignas(struct cmsghdr) uint8_t control[CMSG_SPACE(sizeof(int))];
 	uint8_t message[MESSAGE_BYTES];
 	struct iovec span = {message, sizeof(message)};
 	struct msghdr header = {
 		.msg_iov = &span,
 		.msg_iovlen = 1,
-		.msg_control = control.bytes,
-		.msg_controllen = sizeof(control.bytes),
+		.msg_control = control,
+		.msg_controllen = sizeof(control),
 	};
 	ssize_t size = recvmsg(from, &header, MSG_CMSG_CLOEXEC);
 	uint16_t type = 0;
@@ -443,11 +437,8 @@ enum qr_error dp_memif_create(const struct dp_vdev_config *config, struct dp_mem
 	memif->listener = memif->peer = memif->driver = memif->driver_file = -1;
 	dp_bells_init(&memif->bells, memif->is_server);
 	error = name_paths(memif, config->run_dir, problem);
-	if (error != QR_OK) {
-		rte_free(memif);
-		return error;
-	}
-	error = listen_at(listening_path(memif), &memif->listener, problem);
+	if (error == QR_OK)
+		error = listen_at(listening_path(memif), &memif->listener, problem);
 	if (error != QR_OK) {
 		rte_free(memif);
 		return error;
