@@ -244,10 +244,8 @@ static enum qr_error choose_nodes(struct dp_options *options, const struct dp_co
 			       config->node_count);
 		return QR_CONFIG;
 	}
-	if (options->nodes != 0)
-		return QR_OK;
-	for (uint32_t i = 0; i < config->node_count; i++)
-		options->nodes |= qr_nodes_of(config->nodes[i].node);
+	if (options->nodes == 0)
+		options->nodes = dp_config_founders(config);
 	return QR_OK;
 }
 
