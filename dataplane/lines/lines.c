@@ -13,6 +13,7 @@
 #include <string.h>
 
 #define BLANKS " \t\r\n"
+#define REVISION "revision="
 #define ADVERTISED_PORT_MAX 65000 /* as in the configuration: clients add a core to it */
 
 _Static_assert(STORE_ROSTER_NAME_MAX == WIRE_NAME_MAX, "a valid name fits a record");
@@ -66,6 +67,8 @@ static struct dp_line print_partition(const struct store_roster_log *log)
 		if (!qr_settings_omit(&log->settings, row, log->group))
 			put_setting(&line, &qr_settings[row], log->settings.values[row]);
 	}
+	if (log->revision != 0)
+		put(&line, " " REVISION "%llu", (unsigned long long)log->revision);
 	return line;
 }
 
@@ -212,18 +215,24 @@ static bool read_setting(const char *word, const struct qr_setting *setting, uin
 /** @return NULL, or the word that is wrong. */
 static const char *read_settings(char **rest, struct store_roster_log *log)
 {
+	const char *word;
+
 	log->settings = qr_settings_unset(log->settings, log->group);
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
 		const struct qr_setting *setting = &qr_settings[row];
 		size_t skip = setting->version > 1 ? strlen(setting->name) + 1 : 0;
-		const char *word = *rest + strspn(*rest, BLANKS);
 
+		word = *rest + strspn(*rest, BLANKS);
 		if (skip != 0 &&
 		    (strncmp(word, setting->name, skip - 1) != 0 || word[skip - 1] != '='))
 			continue;
 		if (!read_setting(dp_lines_word(rest) + skip, setting, &log->settings.values[row]))
 			return word;
 	}
+	word = *rest + strspn(*rest, BLANKS);
+	if (strncmp(word, REVISION, strlen(REVISION)) == 0 &&
+	    !dp_lines_number(dp_lines_word(rest) + strlen(REVISION), INT64_MAX, &log->revision))
+		return word;
 	return NULL;
 }
 
@@ -395,7 +404,7 @@ bool dp_lines_is_same_log(const struct store_roster_log *a, const struct store_r
 {
 	return a->group == b->group && a->partition == b->partition && a->hosts == b->hosts &&
 	       a->founders == b->founders && qr_settings_diff(&a->settings, &b->settings) == 0 &&
-	       strcmp(a->name, b->name) == 0;
+	       a->revision == b->revision && strcmp(a->name, b->name) == 0;
 }
 
 static bool is_same_address(const struct store_address *a, const struct store_address *b)

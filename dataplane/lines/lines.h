@@ -11,7 +11,8 @@
  *   layout  many lines: "log" and a log, "node" and a node, a deleted range, or
  *           "archive" and a timeline
  *
- * "-" is QR_AS_CONFIGURED. Settings of a version above 1 follow the others as NAME=VALUE, if set.
+ * "-" is QR_AS_CONFIGURED. Settings of a version above 1 follow the others as NAME=VALUE, if set,
+ * and then so does a `revision` above 0.
  * A printed line has no line end. A reader takes its line apart in place, and writes its record
  * only if the line is one. No system call, no allocation, no state; any thread.
  */

@@ -10,6 +10,7 @@ qr_store_format_sources = files(
   'hash.c',
   'hash_avx2.c',
   'journal.c',
+  'roster.c',
   'sectors.c',
   'session.c',
   'trim.c',

@@ -164,20 +164,14 @@ static enum qr_error write_all(int folder, const struct io_copies *kind, const s
 	return error;
 }
 
-enum qr_error io_copies_load(int folder, const struct io_copies *kind, struct io_copy *copy,
+enum qr_error io_copies_read(int folder, const struct io_copies *kind, struct io_copy *copy,
 			     struct store_problem *ret_problem)
 {
 	unsigned chosen;
 	enum qr_error error = choose(folder, kind, copy, &chosen);
-	bool replaces;
 
 	if (error == QR_OK)
 		error = load(folder, kind, chosen, copy);
-	if (error == QR_OK) { /* a full disk does not keep a node from starting */
-		copy->serial++;
-		error = write_all(folder, kind, copy, &replaces, ret_problem);
-		return error == QR_NO_SPACE ? QR_OK : error;
-	}
 	if (error == QR_VERSION) {
 		return store_problem_set(ret_problem, error,
 					 "%s was written in another format version: use the "
@@ -193,6 +187,19 @@ enum qr_error io_copies_load(int folder, const struct io_copies *kind, struct io
 			kind->names[0], kind->names[1], kind->what);
 	}
 	return error;
+}
+
+enum qr_error io_copies_load(int folder, const struct io_copies *kind, struct io_copy *copy,
+			     struct store_problem *ret_problem)
+{
+	enum qr_error error = io_copies_read(folder, kind, copy, ret_problem);
+	bool replaces;
+
+	if (error != QR_OK)
+		return error;
+	copy->serial++;
+	error = write_all(folder, kind, copy, &replaces, ret_problem);
+	return error == QR_NO_SPACE ? QR_OK : error; /* A node must start on a full disk. */
 }
 
 enum qr_error io_copies_save(int folder, const struct io_copies *kind, const struct io_copy *copy,

@@ -28,6 +28,9 @@ struct io_copy {
  */
 QR_MUST_USE enum qr_error io_copies_load(int folder, const struct io_copies *kind,
 					 struct io_copy *copy, struct store_problem *ret_problem);
+/** The same without writing. */
+QR_MUST_USE enum qr_error io_copies_read(int folder, const struct io_copies *kind,
+					 struct io_copy *copy, struct store_problem *ret_problem);
 /**
  * Replace both. The header is filled in here, but for the list's own word.
  * Durability: on stable media when this returns QR_OK. Errors: QR_NO_SPACE, QR_NO_MEMORY: the next

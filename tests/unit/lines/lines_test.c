@@ -41,6 +41,7 @@ static struct store_roster_log any_log(void)
 	log.founders = any_nodes();
 	log.settings.durability = (uint8_t)any(1);
 	log.left = any(1) != 0;
+	log.revision = any(INT64_MAX);
 	log.settings.retention_bytes = any(QR_AS_CONFIGURED);
 	log.settings.retention_age_ms = any(1) != 0 ? QR_AS_CONFIGURED : any(UINT64_MAX / QR_MS);
 	any_text(log.name, 1 + any(STORE_ROSTER_NAME_MAX - 1), "azAZ09_-");

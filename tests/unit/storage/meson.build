@@ -4,7 +4,7 @@ store_rig = files('disk.c', 'rig.c')
 store_files = files('io/files.c')
 store_no_uring = files('io/no_uring.c')
 
-foreach name : ['chunk', 'configuration', 'entry', 'frame', 'session', 'slot', 'snapshot']
+foreach name : ['chunk', 'configuration', 'entry', 'frame', 'roster', 'session', 'slot', 'snapshot']
   unit_tests += {'storage/format' / name: {'deps': [qr_store_format_dep]}}
 endforeach
 foreach name : ['compare', 'index', 'layout', 'pack', 'place', 'reader', 'recover', 'repair', 'reuse', 'segments', 'slots', 'snapshot', 'start', 'tail', 'window', 'wipe', 'write', 'zeros']
