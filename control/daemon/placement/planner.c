@@ -71,6 +71,27 @@ static void extend(qr_ns lasted_ns[QR_NODE_MAX + 1], qr_nodes nodes, qr_ns passe
 		lasted_ns[node] = qr_nodes_has(nodes, node) ? lasted_ns[node] + passed_ns : 0;
 }
 
+/*
+ * An absence ends only when the node has served steadily again, so the outages of a crash loop add
+ * up. After an outage of the whole site, the last node to return gets its full time.
+ */
+static void add_absences(const struct ctl_planner_view *view, struct ctl_planner_memory *memory,
+			 qr_nodes missing, qr_ns passed_ns)
+{
+	qr_nodes steady = lasting(view->serving, memory->serving_ns, steady_ns(view));
+	qr_nodes unsettled = is_maintained(view) ? 0 : missing | (view->serving & ~steady);
+
+	if (ctl_planner_are_several(view, view->missing | memory->missing))
+		passed_ns = 0;
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		if (!qr_nodes_has(unsettled, node)) {
+			memory->missing_ns[node] = 0;
+		} else if (qr_nodes_has(missing & memory->missing, node)) {
+			memory->missing_ns[node] += passed_ns;
+		}
+	}
+}
+
 /* Time counts only between two looks that both saw the condition. */
 static void remember(const struct ctl_planner_view *view, struct ctl_planner_memory *memory,
 		     qr_ns now_ns)
@@ -86,9 +107,7 @@ static void remember(const struct ctl_planner_view *view, struct ctl_planner_mem
 	QR_ASSERT(now_ns > 0 && now_ns >= memory->looked_ns);
 	extend(memory->serving_ns, view->serving & memory->serving, passed_ns);
 	extend(memory->tight_ns, view->tight & memory->tight, passed_ns);
-	/* After an outage of the whole site, the last node to return gets its full time. */
-	extend(memory->missing_ns, missing & memory->missing,
-	       ctl_planner_are_several(view, view->missing | memory->missing) ? 0 : passed_ns);
+	add_absences(view, memory, missing, passed_ns);
 	is_troubled = are_several || (missing & memory->missing & ~dead_nodes(view, memory)) != 0;
 	memory->trouble_ns = is_troubled ? memory->trouble_ns + passed_ns : 0;
 	memory->uneven_ns = is_uneven ? memory->uneven_ns + passed_ns : 0;

@@ -301,6 +301,35 @@ static void a_dead_node_is_replaced_and_taken_back_once(void **state)
 	end();
 }
 
+/* Node 4 is down for five minutes at a time, and up for so long in between. */
+static void restart_often(qr_ns uptime)
+{
+	begin(4);
+	stop(4);
+	for (unsigned restart = 0; restart < 6; restart++) {
+		pass(5 * MINUTE);
+		start(4);
+		pass(uptime);
+		stage.up &= ~qr_nodes_of(4);
+	}
+}
+
+static void a_node_in_a_crash_loop_is_replaced(void **state)
+{
+	(void)state;
+	restart_often(STAGE_LOOK);
+	assert_int_equal(hosted_by(4), 0);
+	end();
+}
+
+static void separate_reboots_do_not_add_up(void **state)
+{
+	(void)state;
+	restart_often(3 * MINUTE);
+	assert_int_equal(world.begun[CTL_AUTOPILOT_REPAIR], 0);
+	end();
+}
+
 static void a_node_that_returns_during_its_repair_keeps_the_rest(void **state)
 {
 	(void)state;
@@ -688,6 +717,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_dead_node_is_replaced_and_taken_back_once),
 		cmocka_unit_test(a_node_that_returns_during_its_repair_keeps_the_rest),
+		cmocka_unit_test(a_node_in_a_crash_loop_is_replaced),
+		cmocka_unit_test(separate_reboots_do_not_add_up),
 		cmocka_unit_test(without_room_a_dead_node_waits_for_a_new_one),
 		cmocka_unit_test(it_does_nothing_while_two_nodes_are_missing),
 		cmocka_unit_test(a_lost_log_does_not_block_later_repairs),
