@@ -14,6 +14,7 @@
 #define DISK_IMMINENT_S 3600	   /* any disk that will be full within an hour, */
 #define DISK_FREE_SHARE 10	   /* and a disk of which less than a tenth is free */
 #define TABLE_FULL_PERCENT 75	   /* below the quota of one subject */
+#define DAEMON_START_NS (15 * QR_SECOND) /* A daemon reports to its node every five seconds. */
 
 /* True if the previous partition belongs to the same log. */
 static bool is_repeated(const struct ctl_cluster *cluster, uint32_t partition)
@@ -244,6 +245,31 @@ static void warn_of_machines(const struct ctl_cluster *cluster, struct ctl_findi
 	free(text);
 }
 
+/* A cluster may run without daemons. It has them if one runs, or has written to the control log. */
+static void warn_of_daemons(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	bool has_daemons = false;
+	qr_nodes silent = 0;
+
+	CTL_FOR_REPLICAS (replica, cluster, 0)
+		has_daemons |= replica->group.end != 0;
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct ctl_member *member = &cluster->members[i];
+
+		has_daemons |= member->level.daemon != 0;
+		if (member->level.newest != 0 && member->level.daemon == 0 &&
+		    member->cores[0].status.uptime_ns >= DAEMON_START_NS)
+			silent |= qr_nodes_of(member->endpoint.node);
+	}
+	if (has_daemons && silent != 0) {
+		ctl_findings_add(findings,
+				 "DAEMON DOWN: no control daemon reports to node %s, so nothing "
+				 "compacts its partitions or tells it of revoked tickets; start "
+				 "quorate-controld there",
+				 ctl_units_nodes(silent).text);
+	}
+}
+
 void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings *ret_findings)
 {
 	*ret_findings = (struct ctl_findings){0};
@@ -257,6 +283,7 @@ void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings 
 		}
 	}
 	ctl_upgrade_remind(cluster, ret_findings);
+	warn_of_daemons(cluster, ret_findings);
 	warn_of_rules(cluster, ret_findings);
 	warn_of_base(cluster, ret_findings);
 	warn_of_machines(cluster, ret_findings);

@@ -466,6 +466,22 @@ static void expect_warning(const char *part)
 	ctl_findings_fini(&warnings);
 }
 
+static void a_dead_daemon_is_named_where_daemons_are_used(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < NODES; i++)
+		cluster.members[i].level =
+			(struct wire_level){WIRE_LEVEL_NEWEST, WIRE_LEVEL_NEWEST, 0};
+	expect_warning("");
+	cluster.members[0].level.daemon = WIRE_LEVEL_NEWEST;
+	expect_warning("DAEMON DOWN: no control daemon reports to node 2,3");
+	cluster.members[1].cores[0].status.uptime_ns = QR_SECOND;
+	expect_warning("DAEMON DOWN: no control daemon reports to node 3");
+	cluster.members[0].level.daemon = 0;
+	replicas[0].group.group = 0; /* with records */
+	expect_warning("DAEMON DOWN: no control daemon reports to node 1,3");
+}
+
 static void a_follower_that_delays_retention_is_warned_of(void **state)
 {
 	struct ctl_replica *leader = &cluster.replicas[0];
@@ -882,6 +898,7 @@ int main(void)
 		cmocka_unit_test_setup(of_two_that_claim_to_lead_the_later_term_counts, set_up),
 		cmocka_unit_test_setup(a_damaged_store_is_told_with_what_to_do, set_up),
 		cmocka_unit_test_setup(a_voter_that_holds_nothing_is_named, set_up),
+		cmocka_unit_test_setup(a_dead_daemon_is_named_where_daemons_are_used, set_up),
 		cmocka_unit_test_setup(what_weakens_promises_is_loud, set_up),
 		cmocka_unit_test_setup(tables_fit_eighty_columns, set_up),
 		cmocka_unit_test_setup(json_has_what_the_tables_have, set_up),
