@@ -12,6 +12,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/thread.h"
 #include "control/shared/membership/marks.h"
+#include "dataplane/host/cgroup.h"
 
 #include <stdlib.h>
 #include <sys/statvfs.h>
@@ -20,11 +21,14 @@
 #define PAUSE_NS ((qr_ns)1000000000)
 #define PAUSE_PER_PARTITION_NS ((qr_ns)10000000)
 #define TIMEOUT_MS 10000
-#define KEYS_SHARE 16 /* of the machine's memory, at most */
+#define KEYS_SHARE 16	  /* of the machine's memory, at most */
+#define KEYS_ROOM_SHARE 4 /* of what the cgroup has left; a growing table needs twice its size */
+#define KEYS_MIN_BYTES (1u << 20) /* With fewer keys in a round, compaction would never end. */
 
 struct ctl_cleaner {
 	struct ctl_daemon *daemon;
 	struct quorate_client *client; /* NULL: not connected */
+	size_t keys_bytes;	       /* the memory for one round's keys */
 	struct ctl_thread thread;
 };
 
@@ -161,6 +165,15 @@ static uint64_t room_bytes(const struct ctl_daemon *daemon, qr_nodes replicas)
 			reserve_bytes / 4 * 3);
 }
 
+static size_t keys_budget_bytes(void)
+{
+	uint64_t machine_bytes =
+		(uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+
+	return qr_later(KEYS_MIN_BYTES, qr_earlier(machine_bytes / KEYS_SHARE,
+						   dp_cgroup_memory_room("") / KEYS_ROOM_SHARE));
+}
+
 /** While the archive holds a log, each periodic round would add a whole base, and free nothing. */
 static void defer_if_held(const struct ctl_daemon *daemon, struct ctl_compaction *compaction)
 {
@@ -182,8 +195,7 @@ static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *pa
 		.record_max_bytes = daemon->config->record_max_bytes,
 		.least_bytes = daemon->config->segment_bytes / 4,
 		.room_bytes = room_bytes(daemon, partition->replicas),
-		.keys_bytes = (size_t)sysconf(_SC_PHYS_PAGES) / KEYS_SHARE *
-			      (size_t)sysconf(_SC_PAGESIZE),
+		.keys_bytes = cleaner->keys_bytes,
 	};
 	qr_offset obstacle;
 	enum qr_error error;
@@ -220,6 +232,8 @@ static void *run(void *context)
 		qr_ns pause_ns;
 		struct wire_partition *list = list_partitions(cleaner->daemon, &count, &pause_ns);
 
+		if (count != 0)
+			cleaner->keys_bytes = keys_budget_bytes();
 		for (uint32_t p = 0;
 		     p < count && ((p != 0 && cleaner->client != NULL) || is_ready(cleaner)); p++)
 			compact(cleaner, &list[p]);

@@ -1,6 +1,7 @@
-# What a process asks of its operating system: clocks, host names, listeners, text files, and libraries that are loaded on demand.
+# What a process asks of its operating system: clocks, limits, host names, listeners, text files, and libraries that are loaded on demand.
 
 qr_host_sources = files(
+  'cgroup.c',
   'file.c',
   'hostname.c',
   'ini.c',

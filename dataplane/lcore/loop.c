@@ -6,8 +6,8 @@
  * The end: every core is told to stop; it goes on polling, because the others may still need it to
  * hand leadership over; when all cores of the process have stopped, or it was abandoned, it leaves.
  */
+#include "dataplane/host/cgroup.h"
 #include "dataplane/host/time_slice.h"
-#include "dataplane/lcore/cgroup.h"
 #include "dataplane/lcore/internal.h"
 
 #include <urcu-qsbr.h>

@@ -1,7 +1,7 @@
 /* Mapping the memory of arenas; see memory.h. A crash leaves nothing: the kernel takes it back. */
 #include "dataplane/lcore/memory.h"
 
-#include "dataplane/lcore/cgroup.h"
+#include "dataplane/host/cgroup.h"
 
 #include <fcntl.h>
 #include <limits.h>

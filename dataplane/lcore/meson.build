@@ -2,7 +2,6 @@
 
 qr_lcore_sources = files(
   'budget.c',
-  'cgroup.c',
   'cpus.c',
   'disk.c',
   'environment.c',

@@ -4,7 +4,9 @@
 import contextlib
 import json
 import os
+import pathlib
 import random
+import subprocess
 import urllib.request
 
 import confluent_kafka
@@ -115,5 +117,40 @@ def full_disk(_):
     wait_for_data(lambda: first_offset(nodes, "table") == 1, 120, "the log is compacted")
 
 
+def pretend_memory_limit(stack, limit):
+  """Cover the cgroups' files in this mount namespace, so that the kernel enforces nothing."""
+  subprocess.run(["mount", "-t", "tmpfs", "none", "/sys/fs/cgroup"], check=True)
+  stack.callback(subprocess.run, ["umount", "/sys/fs/cgroup"], check=True)
+  for _, controllers, path in (line.split(":", 2) for line in pathlib.Path("/proc/self/cgroup").read_text().splitlines()):
+    if controllers in ("", "memory"):
+      folder = pathlib.Path(f"/sys/fs/cgroup/{controllers}{path}")
+      folder.mkdir(parents=True, exist_ok=True)
+      (folder / "memory.max").write_text(f"{limit}\n")
+      (folder / "memory.stat").write_text(f"hierarchical_memory_limit {limit}\n")
+
+
+def memory_limit(_):
+  """Keys that exceed the memory limit of the daemon's cgroup are compacted in several rounds"""
+  if reason := smalldisk.unavailable():
+    raise Skip(reason)
+  limit = 64 * MIB
+  with tap.small_cluster({**SETTINGS, "control": {"nodes": "1", "spare": "4"}}, nodes=1) as nodes, contextlib.ExitStack() as stack:
+    nodes.start()
+    pretend_memory_limit(stack, limit)
+    daemons = stack.enter_context(Daemons(nodes))
+    daemons.start()
+    nodes.quorate("log", "create", "table")
+    nodes.quorate("append", "table", "-K", ":", input=b"".join(b"%08000d:value\n" % key for key in [*range(9000), 0]))
+
+    def peak():
+      return int(pathlib.Path(f"/proc/{daemons.processes[1].pid}/status").read_text().split("VmHWM:")[1].split()[0]) << 10
+
+    before = peak()
+    compact(nodes, "table")
+    wait_for_data(lambda: first_offset(nodes, "table") == 1, 120, "the last key has replaced the first")
+    tap.diag(f"the daemon has grown by {(peak() - before) // MIB} MiB")
+    check(peak() - before < limit, "the daemon has exceeded its limit")
+
+
 tap.keep_mounts_private()
-tap.run([codecs, retention, full_disk], running)
+tap.run([codecs, retention, full_disk, memory_limit], running)

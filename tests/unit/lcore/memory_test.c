@@ -1,7 +1,7 @@
 /* Which hugetlbfs serves, and how much memory is left, on made-up /proc and /sys trees. */
 #include "tests/unit/unit.h"
 
-#include "dataplane/lcore/cgroup.h"
+#include "dataplane/host/cgroup.h"
 #include "dataplane/lcore/memory.h"
 
 #include <ftw.h>

@@ -1,5 +1,5 @@
 /* Reads the limits of this process's cgroup and its ancestors. Owns nothing. */
-#include "dataplane/lcore/cgroup.h"
+#include "dataplane/host/cgroup.h"
 
 #include <limits.h>
 #include <stdio.h>

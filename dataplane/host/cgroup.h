@@ -1,6 +1,6 @@
 /* What this process's cgroups allow, by the /proc and /sys below `root`. UINT64_MAX: no limit. */
-#ifndef DP_LCORE_CGROUP_H
-#define DP_LCORE_CGROUP_H
+#ifndef DP_HOST_CGROUP_H
+#define DP_HOST_CGROUP_H
 
 #include "consensus/base/types.h"
 
