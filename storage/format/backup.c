@@ -1,5 +1,5 @@
 /*
- * The byte layout of what a backup adds to snapshots and entries: four kinds of blocks, each under
+ * The byte layout of what a backup adds to snapshots and entries: five kinds of blocks, each under
  * a checksum of all of it. Magic, version and the rule of the checksum lie where a snapshot's
  * header has them, so a block of another version is told from a damaged one.
  */
@@ -15,17 +15,19 @@
 #define HEADER_MAGIC 0x31425251u  /* "QRB1" */
 #define GROUP_MAGIC 0x31475251u	  /* "QRG1" */
 #define END_MAGIC 0x315a5251u	  /* "QRZ1" */
+#define LAYOUT_MAGIC 0x31595251u  /* "QRY1" */
 #define TRAILER_MAGIC 0x314c5251u /* "QRL1" */
 
-/* All four begin alike. */
+/* All five begin alike. */
 #define VERSION_AT 4
 #define CRC_AT 8
 #define GROUP_AT 12
 #define CLUSTER_AT 16
 #define FIELDS_AT 24
 
-/* Only the blocks that need it have this version, so older releases read all other backups. */
+/* Only the blocks that need them have these versions, so older releases read all other backups. */
 #define VERSION_ROUNDS 2
+#define VERSION_LAYOUTS 3
 
 static uint8_t *begin(uint8_t *block, uint32_t magic, uint64_t cluster, qr_group group)
 {
@@ -91,6 +93,21 @@ void store_backup_end_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 	store_put_u64(at + 32, end->nodes);
 	store_put_u64(at + 40, end->settled);
 	store_put_u64(at + 48, end->settled_chain);
+	seal(block);
+}
+
+void store_backup_layout_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
+				const struct store_backup_layout *layout)
+{
+	struct qr_writer writer = qr_writer_over(begin(block, LAYOUT_MAGIC, layout->cluster, 0),
+						 STORE_BACKUP_BLOCK_BYTES - FIELDS_AT);
+
+	qr_history_write(&writer, &layout->history);
+	qr_write_u32(&writer, layout->mode);
+	qr_write_u32(&writer, layout->roster_bytes);
+	qr_write_u32(&writer, layout->sections_bytes);
+	qr_write_u32(&writer, layout->body_crc);
+	store_put_u16(block + VERSION_AT, VERSION_LAYOUTS);
 	seal(block);
 }
 
@@ -184,6 +201,22 @@ static bool read_end(struct qr_reader *reader, struct store_backup_end *end)
 	return is_prefix_sound(&end->last) && end->settled <= end->last.index;
 }
 
+static bool read_layout(struct qr_reader *reader, struct store_backup_item *item)
+{
+	struct store_backup_layout *layout = &item->layout;
+	uint64_t body_bytes;
+
+	layout->history = qr_history_read(reader);
+	layout->mode = qr_read_u32(reader);
+	layout->roster_bytes = qr_read_u32(reader);
+	layout->sections_bytes = qr_read_u32(reader);
+	layout->body_crc = qr_read_u32(reader);
+	body_bytes = (uint64_t)layout->roster_bytes + layout->sections_bytes;
+	item->blocks += qr_blocks_for(body_bytes);
+	return !reader->failed && item->blocks <= STORE_BACKUP_ITEM_BLOCKS_MAX &&
+	       (layout->mode <= STORE_BACKUP_MODE_MAX || layout->mode == STORE_BACKUP_MODE_UNKNOWN);
+}
+
 static bool read_trailer(struct qr_reader *reader, struct store_backup_trailer *trailer)
 {
 	trailer->group_count = qr_read_u32(reader);
@@ -193,7 +226,7 @@ static bool read_trailer(struct qr_reader *reader, struct store_backup_trailer *
 	return true;
 }
 
-/** One of the four whose checksum and version are right. @return whether its values are, too. */
+/** One of the five whose checksum and version are right. @return whether its values are, too. */
 static bool read_fields(uint32_t magic, struct qr_reader *reader, struct store_backup_item *item)
 {
 	qr_group group = qr_read_u32(reader);
@@ -214,6 +247,10 @@ static bool read_fields(uint32_t magic, struct qr_reader *reader, struct store_b
 		item->end.cluster = cluster;
 		item->end.group = group;
 		return read_end(reader, &item->end);
+	case LAYOUT_MAGIC:
+		item->kind = STORE_BACKUP_LAYOUT;
+		item->layout.cluster = cluster;
+		return group == 0 && read_layout(reader, item);
 	default:
 		QR_ASSERT(magic == TRAILER_MAGIC);
 		item->kind = STORE_BACKUP_TRAILER;
@@ -222,11 +259,15 @@ static bool read_fields(uint32_t magic, struct qr_reader *reader, struct store_b
 	}
 }
 
-static bool needs_version_2(const struct store_backup_item *item)
+static uint16_t version_of(const struct store_backup_item *item)
 {
-	return (item->kind == STORE_BACKUP_GROUP &&
-		(item->group.round != 0 || item->group.is_packed)) ||
-	       (item->kind == STORE_BACKUP_TRAILER && item->trailer.point_ns != 0);
+	if (item->kind == STORE_BACKUP_LAYOUT)
+		return VERSION_LAYOUTS;
+	if ((item->kind == STORE_BACKUP_GROUP &&
+	     (item->group.round != 0 || item->group.is_packed)) ||
+	    (item->kind == STORE_BACKUP_TRAILER && item->trailer.point_ns != 0))
+		return VERSION_ROUNDS;
+	return STORE_FORMAT_VERSION;
 }
 
 static enum qr_error decode_own(const uint8_t *block, uint32_t magic,
@@ -240,13 +281,14 @@ static enum qr_error decode_own(const uint8_t *block, uint32_t magic,
 	if (qr_read_u32(&reader) != qr_crc32c_around(block, STORE_BACKUP_BLOCK_BYTES, CRC_AT))
 		return QR_CHECKSUM;
 	if (version != STORE_FORMAT_VERSION &&
-	    (version != VERSION_ROUNDS || (magic != GROUP_MAGIC && magic != TRAILER_MAGIC)))
+	    (version != VERSION_ROUNDS || (magic != GROUP_MAGIC && magic != TRAILER_MAGIC)) &&
+	    (version != VERSION_LAYOUTS || magic != LAYOUT_MAGIC))
 		return QR_VERSION;
 	item->blocks = 1;
 	if (!read_fields(magic, &reader, item) || reserved != 0 ||
 	    !store_is_zero(reader.at, qr_reader_left(&reader)))
 		return QR_MALFORMED;
-	return (version == VERSION_ROUNDS) == needs_version_2(item) ? QR_OK : QR_MALFORMED;
+	return version == version_of(item) ? QR_OK : QR_MALFORMED;
 }
 
 static enum qr_error decode_snapshot(const uint8_t *block, struct store_backup_item *item)
@@ -290,7 +332,7 @@ enum qr_error store_backup_decode(const uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 	} else if (magic == STORE_SNAPSHOT_MAGIC) {
 		error = decode_snapshot(block, &item);
 	} else if (magic == HEADER_MAGIC || magic == GROUP_MAGIC || magic == END_MAGIC ||
-		   magic == TRAILER_MAGIC) {
+		   magic == LAYOUT_MAGIC || magic == TRAILER_MAGIC) {
 		error = decode_own(block, magic, &item);
 	}
 	if (error == QR_OK)

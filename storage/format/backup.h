@@ -2,7 +2,7 @@
  * A backup: what a node's logs were up to a committed entry each, as one stream. It is a sequence
  * of items, and each of them is whole blocks and says in its first one what it is:
  *
- *   header  (group  snapshot*  entry*  end)*  trailer
+ *   header  (group  snapshot*  entry*  end)*  layout*  trailer
  *
  * Snapshots and entries are those of the data directory, byte by byte. A group may begin again
  * before its end: then what came of it before counts for nothing, since a stream that goes to a
@@ -19,6 +19,7 @@
 #ifndef QR_STORE_FORMAT_BACKUP_H
 #define QR_STORE_FORMAT_BACKUP_H
 
+#include "consensus/base/history.h"
 #include "storage/format/entry.h"
 #include "storage/format/slot.h"
 #include "storage/format/snapshot.h"
@@ -61,6 +62,19 @@ struct store_backup_end {
 	uint64_t settled_chain; /* the digest of that entry */
 };
 
+#define STORE_BACKUP_MODE_MAX 2 /* SEAL_MODE_REQUIRED */
+#define STORE_BACKUP_MODE_UNKNOWN 255
+
+/** What a data directory knows besides its logs. The body follows in blocks of its own. */
+struct store_backup_layout {
+	uint64_t cluster;
+	struct qr_history history;
+	uint32_t mode;		 /* an enum seal_mode, or STORE_BACKUP_MODE_UNKNOWN */
+	uint32_t roster_bytes;	 /* the body begins with those of store_roster_encode */
+	uint32_t sections_bytes; /* and ends with the text of the file `sections` */
+	uint32_t body_crc;
+};
+
 struct store_backup_trailer {
 	uint64_t cluster;
 	uint32_t group_count;
@@ -75,6 +89,8 @@ void store_backup_group_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 			       const struct store_backup_group *group);
 void store_backup_end_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 			     const struct store_backup_end *end);
+void store_backup_layout_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
+				const struct store_backup_layout *layout);
 void store_backup_trailer_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 				 const struct store_backup_trailer *trailer);
 
@@ -86,6 +102,7 @@ enum store_backup_kind {
 	STORE_BACKUP_SNAPSHOT,
 	STORE_BACKUP_ENTRY,
 	STORE_BACKUP_END,
+	STORE_BACKUP_LAYOUT,
 	STORE_BACKUP_TRAILER,
 };
 
@@ -99,6 +116,7 @@ struct store_backup_item {
 		struct store_snapshot snapshot;
 		struct store_entry entry;
 		struct store_backup_end end;
+		struct store_backup_layout layout;
 		struct store_backup_trailer trailer;
 	};
 };
@@ -115,6 +133,7 @@ enum store_backup_phase {
 	STORE_BACKUP_BETWEEN, /* groups */
 	STORE_BACKUP_SNAPSHOTS,
 	STORE_BACKUP_ENTRIES,
+	STORE_BACKUP_LAYOUTS, /* no group follows */
 	STORE_BACKUP_DONE,
 };
 

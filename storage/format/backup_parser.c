@@ -48,9 +48,11 @@ static bool is_expected(const struct store_backup_parser *parser,
 	case STORE_BACKUP_ENTRY:
 	case STORE_BACKUP_END:
 		return parser->phase == STORE_BACKUP_ENTRIES;
+	case STORE_BACKUP_LAYOUT:
 	case STORE_BACKUP_TRAILER:
 	default:
-		return parser->phase == STORE_BACKUP_BETWEEN;
+		return parser->phase == STORE_BACKUP_BETWEEN ||
+		       parser->phase == STORE_BACKUP_LAYOUTS;
 	}
 }
 
@@ -69,6 +71,8 @@ static bool is_ours(const struct store_backup_parser *parser, const struct store
 	case STORE_BACKUP_END:
 		return item->end.cluster == parser->cluster &&
 		       item->end.group == parser->group.group;
+	case STORE_BACKUP_LAYOUT:
+		return item->layout.cluster == parser->cluster;
 	case STORE_BACKUP_TRAILER:
 		return item->trailer.cluster == parser->cluster;
 	case STORE_BACKUP_HEADER:
@@ -218,6 +222,20 @@ static enum qr_error take_end(struct store_backup_parser *parser,
 	return QR_OK;
 }
 
+static enum qr_error take_layout(struct store_backup_parser *parser, const uint8_t *bytes,
+				 const struct store_backup_item *item)
+{
+	size_t body_bytes = (size_t)item->layout.roster_bytes + item->layout.sections_bytes;
+	const uint8_t *body = bytes + STORE_BACKUP_BLOCK_BYTES;
+
+	if (qr_crc32c(0, body, body_bytes) != item->layout.body_crc ||
+	    !store_is_zero(body + body_bytes,
+			   (size_t)(item->blocks - 1) * STORE_BACKUP_BLOCK_BYTES - body_bytes))
+		return QR_CHECKSUM;
+	parser->phase = STORE_BACKUP_LAYOUTS;
+	return QR_OK;
+}
+
 static enum qr_error take_trailer(struct store_backup_parser *parser,
 				  const struct store_backup_trailer *trailer)
 {
@@ -246,6 +264,8 @@ static enum qr_error take(struct store_backup_parser *parser, const uint8_t *byt
 		return take_entry(parser, bytes, item->entry);
 	case STORE_BACKUP_END:
 		return take_end(parser, &item->end);
+	case STORE_BACKUP_LAYOUT:
+		return take_layout(parser, bytes, item);
 	case STORE_BACKUP_TRAILER:
 	default:
 		return take_trailer(parser, &item->trailer);

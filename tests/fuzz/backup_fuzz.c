@@ -9,6 +9,7 @@
 #include "control/recovery/backup/input.h"
 #include "control/recovery/backup/run.h"
 #include "storage/format/put.h"
+#include "storage/format/roster.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/storage/backup_sample.h"
 
@@ -59,6 +60,21 @@ static void check_group(const struct store_backup_parser *parser,
 	QR_ASSERT(parser->group.start.before <= end->last.index);
 }
 
+/** A restore decodes the roster, and merges it with those of other backups. */
+static void check_layout(const struct store_backup_item *item, const uint8_t *bytes)
+{
+	static struct store_roster_log logs[2][STORE_ROSTER_LOGS_MAX];
+	static struct store_roster_range ranges[2][STORE_ROSTER_CLOSED_MAX];
+	struct store_roster read = {.logs = logs[0], .closed = ranges[0]};
+	struct store_roster merged = {.logs = logs[1], .closed = ranges[1]};
+	const struct qr_span roster = {bytes + STORE_BACKUP_BLOCK_BYTES, item->layout.roster_bytes};
+
+	QR_ASSERT(roster.size_bytes + item->layout.sections_bytes <=
+		  (size_t)(item->blocks - 1) * STORE_BACKUP_BLOCK_BYTES);
+	if (store_roster_decode(roster, &read))
+		QR_ASSERT(store_roster_merge(&merged, &read) && merged.log_count <= read.log_count);
+}
+
 /** @return whether it was taken as a whole. */
 static bool parse(const uint8_t *bytes, uint32_t blocks)
 {
@@ -80,6 +96,8 @@ static bool parse(const uint8_t *bytes, uint32_t blocks)
 			check_entry(&before, &parser, &item.entry);
 		if (item.kind == STORE_BACKUP_END)
 			check_group(&parser, &item.end);
+		if (item.kind == STORE_BACKUP_LAYOUT)
+			check_layout(&item, next);
 		at += item.blocks;
 		QR_ASSERT(parser.blocks == at);
 	}
@@ -131,6 +149,19 @@ static void mend_frame(uint8_t *block)
 		      qr_crc32c_around(block, STORE_FRAME_HEADER_BYTES, FRAME_CRC_AT));
 }
 
+/** A changed body of one block gets its checksum, so that the roster's decoder sees it. */
+static void mend_layout(uint8_t *block)
+{
+	struct store_backup_item item;
+
+	if (store_backup_decode(block, &item) != QR_OK || item.kind != STORE_BACKUP_LAYOUT ||
+	    item.blocks != 2)
+		return;
+	item.layout.body_crc = qr_crc32c(0, block + STORE_BACKUP_BLOCK_BYTES,
+					 item.layout.roster_bytes + item.layout.sections_bytes);
+	store_backup_layout_encode(block, &item.layout);
+}
+
 /* 0 what, 1 block, 2 where in it u16, 4 value u32 */
 static void change(const uint8_t *step)
 {
@@ -147,6 +178,8 @@ static void change(const uint8_t *step)
 		memcpy(block_at(block) + at % 192, &value, sizeof(value));
 		(memcmp(block_at(block), "QRK1", 4) == 0 ? mend_frame
 							 : sample_mend)(block_at(block));
+		if (block != 0)
+			mend_layout(block_at(block - 1));
 		break;
 	case DROP:
 		if (sample.blocks > 1)
@@ -285,6 +318,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		sample_continue(&sound, 1);
 		sample_entry(&sound, 100);
 		sample_end(&sound);
+		sample_layout(&sound);
 		sample_trailer(&sound);
 	}
 	sample = sound;

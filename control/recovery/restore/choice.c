@@ -129,6 +129,7 @@ static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 		return QR_OK;
 	case STORE_BACKUP_END:
 		return weigh(choice, reading, &item->end);
+	case STORE_BACKUP_LAYOUT:
 	case STORE_BACKUP_TRAILER:
 	default:
 		return QR_OK;

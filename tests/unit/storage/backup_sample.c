@@ -2,6 +2,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/crc.h"
+#include "storage/format/roster.h"
 
 #include <string.h>
 
@@ -134,6 +135,25 @@ void sample_end(struct backup_sample *sample)
 	}
 	store_backup_end_encode(next_block(sample, 1), &sample->end);
 	sample->group_count++;
+}
+
+void sample_layout(struct backup_sample *sample)
+{
+	static const char sections[] = "1 2 0 events\n";
+	struct store_roster_log log = {QR_CREATED_FIRST + 1, .name = "orders", .revision = 7};
+	struct store_roster_range range = {QR_CREATED_FIRST, QR_CREATED_FIRST};
+	const struct store_roster roster = {.log_count = 1, .closed_count = 1, &log, &range};
+	struct store_backup_layout layout = {SAMPLE_CLUSTER,
+					     {.origin = 5, .id = 9},
+					     .mode = 2,
+					     .sections_bytes = sizeof(sections) - 1};
+	uint8_t *block = next_block(sample, 2);
+	uint8_t *body = block + STORE_BACKUP_BLOCK_BYTES;
+
+	layout.roster_bytes = (uint32_t)store_roster_encode(&roster, body);
+	memcpy(body + layout.roster_bytes, sections, layout.sections_bytes);
+	layout.body_crc = qr_crc32c(0, body, layout.roster_bytes + layout.sections_bytes);
+	store_backup_layout_encode(block, &layout);
 }
 
 void sample_trailer(struct backup_sample *sample)

@@ -30,6 +30,8 @@ void sample_snapshot(struct backup_sample *sample, const struct store_prefix *ba
 /** At the tail, or at the next stride when it does not fit. */
 void sample_entry(struct backup_sample *sample, uint32_t payload_bytes);
 void sample_end(struct backup_sample *sample);
+/** A roster with one log and one deleted range, and one section. It takes two blocks. */
+void sample_layout(struct backup_sample *sample);
 void sample_trailer(struct backup_sample *sample);
 
 /** All of one: two groups, the second of them without its beginning. */

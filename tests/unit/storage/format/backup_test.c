@@ -61,6 +61,34 @@ static void the_layout_is_that_of_the_document(void **state)
 	assert_int_equal(last[32], sample.blocks - 1u); /* blocks */
 }
 
+static void a_layout_follows_the_groups(void **state)
+{
+	uint8_t *layout;
+
+	(void)state;
+	sample_whole(&sample);
+	layout = block_at(--sample.blocks);
+	sample_layout(&sample);
+	assert_memory_equal(layout, "QRY1\3\0\0", 8);
+	assert_int_equal(layout[24], 5);  /* origin */
+	assert_int_equal(layout[32], 9);  /* id */
+	assert_int_equal(layout[52], 2);  /* mode */
+	assert_int_equal(layout[60], 13); /* sections_bytes */
+	for (size_t at = 0; at < (size_t)2 * STORE_BACKUP_BLOCK_BYTES; at += 7) {
+		layout[at] ^= 1;
+		sample_trailer(&sample); /* so that only the layout's checksums can notice */
+		assert_int_not_equal(parse(), QR_OK);
+		layout[at] ^= 1;
+		sample.blocks--;
+	}
+	sample_layout(&sample);
+	sample_trailer(&sample);
+	assert_int_equal(parse(), QR_OK);
+	sample.blocks--;
+	sample_group(&sample, 9, 0, 0);
+	assert_int_equal(parse(), QR_MALFORMED);
+}
+
 static void every_byte_counts(void **state)
 {
 	(void)state;
@@ -265,6 +293,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_was_written_is_read),
 		cmocka_unit_test(the_layout_is_that_of_the_document),
+		cmocka_unit_test(a_layout_follows_the_groups),
 		cmocka_unit_test(every_byte_counts),
 		cmocka_unit_test(every_end_that_comes_too_soon_is_told),
 		cmocka_unit_test(another_version_is_told_from_damage),
