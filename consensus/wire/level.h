@@ -15,7 +15,7 @@
 	X(0, 3, 0, 3, 5)                                                                           \
 	X(0, 4, 0, 4, 6)                                                                           \
 	X(0, 5, 0, 5, 7)                                                                           \
-	X(0, 6, 0, 5, 7)
+	X(0, 6, 0, 5, 8)
 
 #define WIRE_LEVEL_NAME(major, minor, patch, ...) WIRE_LEVEL_##major##_##minor##_##patch,
 enum { WIRE_LEVEL_UNKNOWN, WIRE_LEVELS(WIRE_LEVEL_NAME) WIRE_LEVEL_END };

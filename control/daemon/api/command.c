@@ -146,7 +146,7 @@ static void rehearse(const struct ctl_http_call *call, const char *type, const j
 	json_decref(saved);
 	ctl_seed_copy(copy, call->daemon->config);
 	ctl_state_assume_large(copy);
-	text = ctl_ledger_text(&record);
+	text = ctl_ledger_text_as(&record, ctl_ledger_version(call->daemon->ledger));
 	QR_ASSERT(text != NULL);
 	ctl_state_apply(copy, ctl_state_next(copy), text, strlen(text), &outcome);
 	free(text);

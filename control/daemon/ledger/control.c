@@ -2,8 +2,10 @@
 #include "consensus/base/assert.h"
 #include "control/daemon/ledger/control_codec.h"
 #include "control/daemon/ledger/internal.h"
+#include "control/daemon/watch/watch.h"
 #include "control/shared/cluster/access.h"
 #include "control/shared/cluster/history.h"
+#include "control/shared/cluster/upgrade.h"
 
 #include <errno.h>
 #include <string.h>
@@ -56,6 +58,22 @@ static enum qr_error read_state(const char *path, void **ret_state)
 	return error;
 }
 
+/* A record of the newest version proves the confirmation too, and needs no node to answer. */
+int ctl_ledger_version(struct ctl_ledger *ledger)
+{
+	int version = ctl_state_version(ctl_ledger_lock(ledger));
+	const struct ctl_picture *picture;
+	int confirmed;
+
+	ctl_ledger_unlock(ledger);
+	if (version == CTL_STATE_VERSION || ledger->watch == NULL)
+		return version;
+	picture = ctl_watch_peek(ledger->watch);
+	confirmed = wire_level_row(ctl_upgrade_level(picture->cluster))->state_version;
+	ctl_watch_release(ledger->watch, picture);
+	return confirmed > version ? confirmed : version;
+}
+
 static const struct ctl_ledger_machine machine = {
 	.log = DP_CONFIG_CONTROL_LOG,
 	.title = "control log",
@@ -71,7 +89,7 @@ static const struct ctl_ledger_machine machine = {
 	.poll_interval = QR_SECOND,
 	.stall_timeout = 3 * QR_SECOND,
 	.keeps_events = true,
-	.version = CTL_STATE_VERSION,
+	.version_now = ctl_ledger_version,
 	.create = create,
 	.destroy = destroy,
 	.apply = apply,

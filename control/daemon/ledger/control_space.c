@@ -31,7 +31,11 @@ bool ctl_control_is_urgent(const void *state, const struct ctl_ledger_record *re
 	const struct ctl_state_log *log = ctl_state_find_log(state, name);
 
 	if (strcmp(record->type, "archive.disable") == 0)
-		return ctl_state_archive(state) != NULL;
+		return ctl_state_held_timeline(state) != 0;
+	/* Deletions wait for what is read back from the nodes. */
+	if (strcmp(record->type, "archive.adopt") == 0 ||
+	    json_object_get(record->args, "revision") != NULL)
+		return true;
 	if (log == NULL) /* a configured log must be seeded before it can be altered */
 		return strcmp(record->type, "log.seed") == 0;
 	if (log->partitions[0].group == WIRE_CONTROL_GROUP)

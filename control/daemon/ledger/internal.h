@@ -70,7 +70,8 @@ struct ctl_ledger {
 	pthread_t threads[4];
 	unsigned thread_count;
 	bool stop;
-	void *state; /* written by the follower alone, which may read without the lock */
+	void *state;	       /* written by the follower alone, which may read without the lock */
+	uint64_t replacements; /* of `state` */
 	struct ctl_ledger_request *requests;
 	struct ctl_ledger_event events[CTL_LEDGER_EVENTS_MAX]; /* a ring */
 	uint64_t event_first; /* numbers in the ring, not offsets */

@@ -160,7 +160,9 @@ static char *text_of(struct ctl_ledger *ledger, const struct ctl_ledger_record *
 		     bool *ret_is_urgent)
 {
 	const struct ctl_ledger_machine *machine = ledger->machine;
-	char *text = ctl_ledger_text_as(record, machine->version);
+	char *text = ctl_ledger_text_as(record, machine->version_now != NULL
+							? machine->version_now(ledger)
+							: machine->version);
 	char *marked;
 
 	if (text == NULL || machine->is_urgent == NULL)
@@ -259,6 +261,7 @@ void ctl_ledger_get_health(struct ctl_ledger *ledger, struct ctl_ledger_health *
 	ret_health->start = ledger->first;
 	ret_health->end = ledger->end > ret_health->applied ? ledger->end : ret_health->applied;
 	ret_health->confirmed = ctl_ledger_confirmed(ledger);
+	ret_health->replacements = ledger->replacements;
 	describe(ledger, ret_health);
 	(void)pthread_mutex_unlock(&ledger->lock);
 }

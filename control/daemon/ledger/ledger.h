@@ -61,8 +61,15 @@ struct ctl_ledger_record {
 
 /** An id that nobody else makes up. */
 void ctl_ledger_make_id(char ret_id[CTL_STATE_ID_MAX + 1]);
-/** A record as it is appended now; to free(). NULL: texts that are no UTF-8. */
+/** A record's text in this version; to free(). NULL: texts that are no UTF-8. */
+char *ctl_ledger_text_as(const struct ctl_ledger_record *record, int version);
+/** The same in the newest version. */
 char *ctl_ledger_text(const struct ctl_ledger_record *record);
+/**
+ * The version of the control records that this daemon writes now: that of the cluster's confirmed
+ * level. Takes the lock.
+ */
+int ctl_ledger_version(struct ctl_ledger *ledger);
 
 /**
  * Append a record and wait until it was applied here.
@@ -136,13 +143,14 @@ uint64_t ctl_ledger_young(struct ctl_ledger *ledger, qr_ns now);
 
 /** How it is: for /readyz, /v1/status, /metrics. */
 struct ctl_ledger_health {
-	bool exists;	   /* the cluster has a control log */
-	bool following;	   /* its records come */
-	uint64_t applied;  /* next offset */
-	uint64_t start;	   /* of the log, as last heard */
-	uint64_t end;	   /* likewise */
-	qr_ns confirmed;   /* the state has all that was committed then; 0: never */
-	char problem[256]; /* not following: cause and next step */
+	bool exists;	       /* the cluster has a control log */
+	bool following;	       /* its records come */
+	uint64_t applied;      /* next offset */
+	uint64_t start;	       /* of the log, as last heard */
+	uint64_t end;	       /* likewise */
+	qr_ns confirmed;       /* the state has all that was committed then; 0: never */
+	uint64_t replacements; /* how often another state has replaced the one that it had */
+	char problem[256];     /* not following: cause and next step */
 };
 void ctl_ledger_get_health(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_health);
 

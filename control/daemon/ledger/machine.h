@@ -24,6 +24,8 @@ struct ctl_ledger_machine {
 	bool skips_history; /* without a state, start from a checkpoint even if all records exist */
 
 	int version; /* of the records that a daemon writes */
+	/** Optional; replaces `version`. Called without the lock. */
+	int (*version_now)(struct ctl_ledger *ledger);
 
 	void *(*create)(void);
 	void (*destroy)(void *state);
@@ -82,8 +84,5 @@ void *ctl_ledger_context(const struct ctl_ledger *ledger);
 bool ctl_ledger_pause(struct ctl_ledger *ledger, qr_ns duration);
 /** A random number of 52 bits, which every reader of JSON keeps. */
 uint64_t ctl_ledger_make_checkpoint_id(void);
-
-/** As ctl_ledger_text, with this version. */
-char *ctl_ledger_text_as(const struct ctl_ledger_record *record, int version);
 
 #endif

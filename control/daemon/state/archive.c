@@ -137,6 +137,7 @@ void ctl_state_archive_disable(struct request *request)
 		return;
 	free(request->state->archive);
 	request->state->archive = NULL;
+	request->state->adopted_timeline[0] = '\0';
 }
 
 void ctl_state_archive_reseal(struct request *request)

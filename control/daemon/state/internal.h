@@ -19,6 +19,7 @@
 #define STATE_DETAIL_MAX 511
 #define STATE_GROUPS_MAX_1 1024u /* in version 1 */
 #define STATE_INVITATIONS_MAX 64
+#define STATE_ENDED_MAX 64
 #define STATE_VERSION_EXTENDED 3 /* see ctl_state.is_extended */
 #define STATE_VERSION_GROWN 5	 /* knows logs whose groups are not consecutive */
 
@@ -51,6 +52,7 @@ struct ctl_state {
 	 * must derive it in the same way. A snapshot keeps it in its version.
 	 */
 	bool is_extended;
+	bool has_revisions;			 /* a record of version 8 was applied */
 	bool large;				 /* cluster.enlarge was applied */
 	bool founded;				 /* cluster.found was applied */
 	char origin[sizeof("0123456789abcdef")]; /* of the latest restore; "": there was none */
@@ -74,8 +76,11 @@ struct ctl_state {
 	struct outcome *passing; /* the last one, when it is not remembered */
 	json_t *assignments;	 /* NULL until the first reassignment */
 	struct ctl_identity *identity;
-	struct ctl_state_archive *archive; /* NULL: off */
-	struct ctl_autopilot *autopilot;   /* NULL until its first record */
+	struct ctl_state_archive *archive;		   /* NULL: off */
+	struct ctl_autopilot *autopilot;		   /* NULL until its first record */
+	char adopted_timeline[sizeof("0123456789abcdef")]; /* only while the archive is off */
+	uint32_t ended_count;
+	uint64_t ended[STATE_ENDED_MAX]; /* timelines, the oldest first */
 };
 
 /** Whether a group is of a log of the configuration. */
@@ -170,6 +175,7 @@ void ctl_state_log_create(struct request *request);
 void ctl_state_log_adopt(struct request *request);
 void ctl_state_log_seed(struct request *request);
 void ctl_state_log_alter(struct request *request);
+void ctl_state_log_revise(struct request *request);
 void ctl_state_log_grow(struct request *request);
 void ctl_state_log_delete(struct request *request);
 void ctl_state_group_host(struct request *request);
@@ -188,6 +194,16 @@ bool ctl_state_are_properties(json_t *properties);
 bool ctl_state_patch_properties(const struct request *request, struct ctl_state_log *log);
 /** Whether a log can have it. Names that begin with '_' are for the project's own logs. */
 bool ctl_state_is_name(const char *name);
+
+/* ---- revisions.c ---- */
+
+void ctl_state_cluster_upgrade(struct request *request);
+void ctl_state_archive_adopt(struct request *request);
+/** A command has set the log's settings. */
+void ctl_state_raise_revision(const struct request *request, struct ctl_state_log *log);
+/** Call this after each record, with the timeline that was held before it. */
+void ctl_state_settle_timeline(struct ctl_state *state, uint64_t before);
+void ctl_state_note_ended(struct ctl_state *state, uint64_t timeline);
 
 /* ---- log_restore.c ---- */
 

@@ -28,6 +28,8 @@ static const char *check_log(const struct ctl_state *state, const struct ctl_sta
 		return "a log has a name";
 	if (log->created >= state->next)
 		return "a log was created by a record that was applied";
+	if (log->revision != 0 && !state->has_revisions)
+		return "revisions begin with version 8";
 	if (log->partition_count == 0)
 		return "a log has partitions";
 	if (log->added_count >= (log->adopted ? log->partition_count : 1))
@@ -150,6 +152,9 @@ const char *ctl_state_broken(const struct ctl_state *state)
 {
 	const char *broken = check_logs(state);
 
+	if ((state->ended_count != 0 || state->adopted_timeline[0] != '\0') &&
+	    !state->has_revisions)
+		broken = "timelines are remembered from version 8 on";
 	if (broken == NULL)
 		broken = check_deleted(state);
 	if (broken == NULL)

@@ -469,7 +469,7 @@ void ctl_state_log_create(struct request *request)
 	size_t listed = json_array_size(json_object_get(request->args, "placement"));
 	uint64_t partitions = listed;
 	const char *name = "";
-	const struct ctl_state_log *log;
+	struct ctl_state_log *log;
 	qr_group first = 0;
 
 	if (!READ(request, TEXT, "name", &name) || !name_is_free(request, name) ||
@@ -487,8 +487,34 @@ void ctl_state_log_create(struct request *request)
 		return;
 	}
 	log = make(request, name, first, ctl_state_room(request->state));
-	if (log != NULL)
-		give_groups(request, log);
+	if (log == NULL)
+		return;
+	ctl_state_raise_revision(request, log);
+	give_groups(request, log);
+}
+
+/*
+ * Nodes list a restored log only after its restore has ended, so a control log that still runs that
+ * restore is an older one. If the restore failed now, it would delete the log.
+ */
+static struct ctl_state_log *make_adopted(const struct request *request, const char *name,
+					  qr_group first)
+{
+	struct ctl_operation *restore = ctl_state_operation_running(request->state, name, 0);
+	bool ends_restore = ctl_state_has(request, "revision") && restore != NULL &&
+			    restore->kind == CTL_OPERATION_RESTORE &&
+			    ctl_state_log_restore_of(restore).first == first;
+	struct ctl_state_log *log = NULL;
+
+	if (ends_restore)
+		restore->state = CTL_OPERATION_DONE; /* This ends the reservation. */
+	if (name_is_free(request, name))
+		log = make(request, name, first, ctl_state_room(request->state));
+	if (ends_restore && log == NULL)
+		restore->state = CTL_OPERATION_RUNNING;
+	if (ends_restore && log != NULL)
+		restore->ended_ms = request->at_ms;
+	return log;
 }
 
 /* Of one that nodes have already, or of its partitions from `from` on. */
@@ -496,12 +522,13 @@ void ctl_state_log_adopt(struct request *request)
 {
 	uint32_t count = (uint32_t)json_array_size(json_object_get(request->args, "placement"));
 	const char *name = "";
+	uint64_t revision = 0;
 	uint32_t from = 0;
 	qr_group first = 0;
 	struct ctl_state_log *log;
 
 	if (!READ(request, TEXT, "name", &name) || !READ(request, WHOLE, "from", &from) ||
-	    (from == 0 && !name_is_free(request, name)) || !READ(request, WHOLE, "group", &first))
+	    !READ(request, WHOLE, "group", &first) || !READ(request, WHOLE, "revision", &revision))
 		return;
 	if (ctl_state_is_seed(first)) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
@@ -512,7 +539,7 @@ void ctl_state_log_adopt(struct request *request)
 	}
 	log = find(request->state, name);
 	if (from == 0) {
-		log = make(request, name, first, ctl_state_room(request->state));
+		log = make_adopted(request, name, first);
 	} else if (log != NULL && log->partition_count == from) {
 		log = can_grow(request, log) ? extend(request, log, from + count, first) : NULL;
 	} else {
@@ -524,6 +551,9 @@ void ctl_state_log_adopt(struct request *request)
 	}
 	if (log == NULL)
 		return;
+	log->revision = qr_later(log->revision, revision);
+	if (from == 0 && !ctl_state_has(request, "revision")) /* an operator chose the settings */
+		ctl_state_raise_revision(request, log);
 	log->adopted = true;
 	log->added_count = 0;
 	give_groups(request, log);
@@ -590,6 +620,14 @@ static bool is_control_log(const struct request *request, const struct ctl_state
 	return true;
 }
 
+static void set_settings(const struct request *request, struct ctl_state_log *log,
+			 const struct qr_log_settings *settings)
+{
+	if (qr_settings_diff(&log->settings, settings) != 0)
+		ctl_state_raise_revision(request, log);
+	log->settings = *settings;
+}
+
 void ctl_state_log_alter(struct request *request)
 {
 	struct ctl_state_log *log = named(request);
@@ -608,7 +646,30 @@ void ctl_state_log_alter(struct request *request)
 							OR_NAME)[strlen(" or ")]);
 	} else if (ctl_state_arguments(request, setting_fields, &settings) &&
 		   ctl_state_patch_properties(request, log)) { /* all, or none */
-		log->settings = settings;
+		set_settings(request, log, &settings);
+	}
+}
+
+/* Take all settings from a node's row, if that is newer. It names no log, so no namesake. */
+void ctl_state_log_revise(struct request *request)
+{
+	const struct ctl_state_log *log = NULL;
+	struct qr_log_settings settings;
+	uint64_t revision = 0;
+	qr_group group = 0;
+
+	if (!READ(request, WHOLE, "group", &group) || !READ(request, WHOLE, "revision", &revision))
+		return;
+	if (find_group(request->state, group, &log) == NULL) {
+		(void)ctl_state_refuse(request->outcome, "no-such-group",
+				       "group %u belongs to no log: correct 'group'", group);
+		return;
+	}
+	settings = qr_settings_unset(log->settings, group);
+	if (!is_control_log(request, log) &&
+	    ctl_state_arguments(request, setting_fields, &settings) && revision > log->revision) {
+		find(request->state, log->name)->settings = settings;
+		find(request->state, log->name)->revision = revision;
 	}
 }
 
@@ -637,9 +698,11 @@ void ctl_state_log_grow(struct request *request)
 		log = extend(request, log, count, first > least ? first : least);
 		if (log != NULL && log->adopted)
 			log->added_count += count - before;
+		if (log != NULL && qr_settings_diff(&log->settings, &settings) != 0)
+			ctl_state_raise_revision(request, log);
 	} else if (ctl_state_arguments(request, setting_fields, &settings) &&
 		   ctl_state_patch_properties(request, log)) {
-		log->settings = settings;
+		set_settings(request, log, &settings);
 	}
 }
 
@@ -657,9 +720,17 @@ void ctl_state_log_delete(struct request *request)
 {
 	struct ctl_state *state = request->state;
 	struct ctl_state_log *log = named(request);
+	qr_group meant = log != NULL ? log->partitions[0].group : 0;
 
-	if (log == NULL || is_control_log(request, log))
+	if (log == NULL || is_control_log(request, log) || !READ(request, WHOLE, "group", &meant))
 		return;
+	if (meant != log->partitions[0].group) {
+		(void)ctl_state_refuse(request->outcome, "no-such-log",
+				       "log '%s' was deleted, and a new log has its name: see "
+				       "'quorate log list'",
+				       log->name);
+		return;
+	}
 	if (wire_is_daemons_log(log->name)) {
 		(void)ctl_state_refuse(request->outcome, "log-of-the-cluster",
 				       "log '%s' is the %s log, which stays: leave it to its "

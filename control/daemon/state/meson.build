@@ -16,6 +16,7 @@ ctl_state_sources = files(
   'outcomes.c',
   'properties.c',
   'restore.c',
+  'revisions.c',
   'snapshot.c',
   'state.c',
   'text.c',

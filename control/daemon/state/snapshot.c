@@ -8,8 +8,10 @@
 #include "control/daemon/state/internal.h"
 
 #include "consensus/base/assert.h"
+#include "control/daemon/state/archive.h"
 #include "control/daemon/state/autopilot.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,6 +27,7 @@ static const struct ctl_field state_fields[] = {
 	CTL_FIELD(FLAG, "large", struct ctl_state, large, .optional = true),
 	STATE(FLAG, founded, .optional = true),
 	STATE(CHARS, origin, .optional = true),
+	STATE(CHARS, adopted_timeline, .optional = true),
 	{0}};
 
 #define NODE(kind, name, member, ...)                                                              \
@@ -60,6 +63,7 @@ static const struct ctl_field log_fields[] = {
 	LOG(FLAG, adopted),
 	LOG(OBJECT, properties, .optional = true),
 	LOG(WHOLE, added_count, .optional = true),
+	LOG(WHOLE, revision, .optional = true),
 	{0}};
 
 #define OPERATION(kind, name, ...) CTL_FIELD(kind, #name, struct ctl_operation, name, ##__VA_ARGS__)
@@ -188,6 +192,8 @@ static json_t *log_json(const struct ctl_state *state, uint32_t i)
 			      state->made[i]->partitions[0].group);
 	if (state->made[i]->added_count != 0)
 		ctl_json_set(object, "added_count", json_integer(state->made[i]->added_count));
+	if (state->made[i]->revision != 0)
+		ctl_json_set(object, "revision", ctl_json_whole(state->made[i]->revision));
 	if (state->made[i]->properties != NULL)
 		ctl_json_set(object, "properties", json_deep_copy(state->made[i]->properties));
 	partitions = json_array();
@@ -249,6 +255,20 @@ static bool add_deleted(struct ctl_state *state, const json_t *saved)
 	    count > CTL_STATE_GROUPS_MAX)
 		return false;
 	ctl_state_note_deleted(state, (struct deleted){(qr_group)first, (uint32_t)count});
+	return true;
+}
+
+static json_t *ended_json(const struct ctl_state *state, uint32_t i)
+{
+	return i < state->ended_count ? json_sprintf("%016" PRIx64, state->ended[i]) : NULL;
+}
+
+static bool add_ended(struct ctl_state *state, const json_t *saved)
+{
+	if (state->ended_count == STATE_ENDED_MAX || !json_is_string(saved) ||
+	    !ctl_archive_is_id(json_string_value(saved)))
+		return false;
+	ctl_state_note_ended(state, strtoull(json_string_value(saved), NULL, 16));
 	return true;
 }
 
@@ -317,6 +337,7 @@ static const struct {
 	{"invitations", 5, invitation_json, add_invitation},
 	{"logs", 1, log_json, add_log},
 	{"deleted", 1, deleted_json, add_deleted},
+	{"ended_timelines", CTL_STATE_VERSION_REVISIONS, ended_json, add_ended},
 	{"operations", 1, operation_json, add_operation},
 	{"outcomes", 1, outcome_json, add_outcome},
 };
@@ -376,7 +397,7 @@ json_t *ctl_state_save(const struct ctl_state *state)
 {
 	json_t *saved = ctl_fields_json(state_fields, state);
 	/* A reader takes any later version for an extended state, with its higher limit. */
-	int version = state->is_extended ? CTL_STATE_VERSION : STATE_VERSION_EXTENDED - 1;
+	int version = state->is_extended ? ctl_state_version(state) : STATE_VERSION_EXTENDED - 1;
 
 	if (state->large)
 		ctl_json_set(saved, "large", json_true());
@@ -384,11 +405,16 @@ json_t *ctl_state_save(const struct ctl_state *state)
 		ctl_json_set(saved, "founded", json_true());
 	if (state->origin[0] != '\0')
 		ctl_json_set(saved, "origin", json_string(state->origin));
+	if (state->adopted_timeline[0] != '\0')
+		ctl_json_set(saved, "adopted_timeline", json_string(state->adopted_timeline));
 	ctl_json_set(saved, "v", json_integer(version));
 	for (size_t i = 0; i < LIST_COUNT; i++) {
-		json_t *list = json_array();
+		json_t *list;
 		json_t *one;
 
+		if (lists[i].version > ctl_state_version(state))
+			continue;
+		list = json_array();
 		for (uint32_t at = 0; (one = lists[i].one(state, at)) != NULL; at++)
 			ctl_json_append(list, one);
 		ctl_json_set(saved, lists[i].name, list);
@@ -412,6 +438,7 @@ static bool read_all(struct ctl_state *state, const json_t *saved)
 	qr_group least;
 
 	state->is_extended = version >= STATE_VERSION_EXTENDED;
+	state->has_revisions = version >= CTL_STATE_VERSION_REVISIONS;
 	/* Without the identity the cluster would be open again. */
 	if ((identity != NULL) != state->is_extended)
 		return false;

@@ -71,6 +71,9 @@ static const struct type types[] = {
 	 {"partitions", "nodes", "old"},
 	 5},
 	{"log.grow", ctl_state_log_grow, {"name", "partitions", "placement"}, {"group"}, 5},
+	{"log.revise", ctl_state_log_revise, {"group", "revision"}, {NULL}, 8},
+	{"cluster.upgrade", ctl_state_cluster_upgrade, {NULL}, {NULL}, 8},
+	{"archive.adopt", ctl_state_archive_adopt, {"timeline"}, {NULL}, 8},
 	{"cluster.enlarge", ctl_state_enlarge, {NULL}, {NULL}, CTL_STATE_VERSION_LARGE},
 	{"cluster.found", ctl_state_cluster_found, {NULL}, {NULL}, CTL_STATE_VERSION_RESTORE},
 	{"cluster.restore", ctl_state_cluster_restore, {"origin"}, {"trial", "cluster"}, 7},
@@ -126,6 +129,22 @@ static const struct type types[] = {
 	 {"partitions", "group"},
 	 4},
 	{"services.adopt", ctl_state_log_adopt, {"name", "group", "placement"}, {"hosts"}, 4},
+};
+
+/* Arguments that came in a later version than their type. */
+static const struct {
+	void (*apply)(struct request *request);
+	const char *name;
+	int version;
+} later_arguments[] = {
+	{ctl_state_log_adopt, "groups", STATE_VERSION_GROWN},
+	{ctl_state_log_adopt, "from", STATE_VERSION_GROWN},
+	{ctl_state_node_add, "reuse", CTL_STATE_VERSION_REUSE},
+	{ctl_state_node_add, "group", CTL_STATE_VERSION_REUSE},
+	{ctl_state_node_admit, "reuse", CTL_STATE_VERSION_REUSE},
+	{ctl_state_node_admit, "group", CTL_STATE_VERSION_REUSE},
+	{ctl_state_log_adopt, "revision", CTL_STATE_VERSION_REVISIONS},
+	{ctl_state_log_delete, "group", CTL_STATE_VERSION_REVISIONS},
 };
 
 #define TYPE_COUNT (sizeof(types) / sizeof(types[0]))
@@ -197,19 +216,19 @@ static int setting_version(const struct type *type, const char *name)
 {
 	bool creates = type->apply == ctl_state_log_create || type->apply == ctl_state_log_adopt;
 	bool alters = type->apply == ctl_state_log_alter || type->apply == ctl_state_log_grow;
+	bool revises = type->apply == ctl_state_log_revise;
 
-	if (type->apply == ctl_state_log_adopt &&
-	    (strcmp(name, "groups") == 0 || strcmp(name, "from") == 0))
-		return STATE_VERSION_GROWN;
-	if ((type->apply == ctl_state_node_add || type->apply == ctl_state_node_admit) &&
-	    (strcmp(name, "reuse") == 0 || strcmp(name, "group") == 0))
-		return CTL_STATE_VERSION_REUSE;
+	for (size_t i = 0; i < sizeof(later_arguments) / sizeof(later_arguments[0]); i++) {
+		if (later_arguments[i].apply == type->apply &&
+		    strcmp(later_arguments[i].name, name) == 0)
+			return later_arguments[i].version;
+	}
 	if ((creates || alters) && strcmp(name, "properties") == 0)
 		return CTL_STATE_VERSION_PROPERTIES;
 	for (const struct qr_setting *row = qr_settings; row < qr_settings + QR_SETTING_COUNT;
 	     row++) {
 		if (strcmp(row->name, name) == 0 &&
-		    (creates || (alters && row->when == QR_SET_ANY_TIME)))
+		    (creates || ((alters || revises) && row->when == QR_SET_ANY_TIME)))
 			return row->version;
 	}
 	return 0;
@@ -287,9 +306,13 @@ static void pass(const struct request *request, struct ctl_outcome *ret_outcome)
 static void carry_out(struct request *request, const struct type *type)
 {
 	struct outcome *outcome = request->outcome;
+	uint64_t timeline = ctl_state_held_timeline(request->state);
 
+	if (request->version >= CTL_STATE_VERSION_REVISIONS)
+		request->state->has_revisions = request->state->is_extended = true;
 	if (type == &identity_type || has_arguments(request, type))
 		type->apply(request);
+	ctl_state_settle_timeline(request->state, timeline);
 	if (!request->state->is_extended && request->version >= STATE_VERSION_EXTENDED)
 		request->state->is_extended = ctl_state_has_extended_content(request->state);
 	memcpy(outcome->id, request->id, strlen(request->id) + 1);

@@ -25,10 +25,10 @@
 
 #include <jansson.h>
 
-/* 7, or the highest version of a setting: a union is as large as its largest member. */
+/* 8, or the highest version of a setting: a union is as large as its largest member. */
 #define CTL_STATE_VERSION                                                                          \
 	((int)sizeof(union {                                                                       \
-		char records[7];                                                                   \
+		char records[8];                                                                   \
 		QR_LOG_SETTINGS(CTL_SINCE, CTL_SINCE, CTL_SINCE)                                   \
 	}))
 #define CTL_SINCE(name, kind, words, max, version, ...) char name[version];
@@ -36,6 +36,8 @@
 #define CTL_STATE_VERSION_REUSE 6      /* reuses the numbers of nodes */
 #define CTL_STATE_VERSION_PROPERTIES 6 /* knows the properties of logs */
 #define CTL_STATE_VERSION_RESTORE 7    /* restores logs and clusters */
+#define CTL_STATE_VERSION_PREVIOUS 7   /* daemons write it until the upgrade is confirmed */
+#define CTL_STATE_VERSION_REVISIONS 8  /* knows revisions of settings */
 #define CTL_STATE_RECORD_MAX CTL_ENVELOPE_BYTES_MAX
 #define CTL_STATE_GROUPS_MAX QR_PARTITIONS_MAX /* of all logs, after cluster.enlarge */
 #define CTL_STATE_GROUPS_SMALL 4096	       /* before that record, and of one log */
@@ -73,6 +75,7 @@ struct ctl_state_group {
 struct ctl_state_log {
 	char name[WIRE_NAME_MAX + 1];
 	struct qr_log_settings settings; /* a log of the file may have QR_AS_CONFIGURED */
+	uint64_t revision;		 /* of the settings, as in storage/format/roster.h */
 	json_t *properties;		 /* texts by name, which no node sees; NULL: none */
 	uint64_t created;		 /* offset of the record */
 	bool adopted;			 /* it was there before this control log knew of it */
@@ -156,6 +159,8 @@ void ctl_state_apply(struct ctl_state *state, uint64_t offset, const void *recor
 		     size_t size_bytes, struct ctl_outcome *ret_outcome);
 /** One past the last record that was applied. */
 uint64_t ctl_state_next(const struct ctl_state *state);
+/** The lowest version that daemons may write: 8 from the first record of that version on. */
+int ctl_state_version(const struct ctl_state *state);
 /** The origin of the history that the latest restore began; 0: there was none. */
 uint64_t ctl_state_origin(const struct ctl_state *state);
 /** True after cluster.found, which only release 0.5.0 writes. */
@@ -185,6 +190,9 @@ const struct ctl_state_log *ctl_state_log(const struct ctl_state *state, uint32_
 /** NULL: there is none. */
 const struct ctl_state_log *ctl_state_find_log(const struct ctl_state *state, const char *name);
 
+/** True if cluster.upgrade would give the log revision 1. */
+bool ctl_state_log_lacks_revision(const struct ctl_state_log *log);
+
 /** The log that has a group, and which of its partitions it is; NULL: none that was made here. */
 const struct ctl_state_log *ctl_state_find_group(const struct ctl_state *state, qr_group group,
 						 uint32_t *ret_partition);
@@ -199,6 +207,14 @@ bool ctl_state_deleted(const struct ctl_state *state, uint32_t position, qr_grou
 		       qr_group *ret_last);
 /** Above all groups that were ever given out here: a log that is made now gets no lower one. */
 qr_group ctl_state_group_next(const struct ctl_state *state);
+
+/**
+ * The timeline for which the nodes keep records; 0: none. While the archive is off, it is one that
+ * was read back from the nodes, until archive.enable or archive.disable ends it.
+ */
+uint64_t ctl_state_held_timeline(const struct ctl_state *state);
+/** True for 0, the held timeline, and the newest ones that have ended. */
+bool ctl_state_knows_timeline(const struct ctl_state *state, uint64_t timeline);
 
 /** The table of control/shared/base/assignment.h, or NULL. It never changes in place. */
 json_t *ctl_state_assignments(const struct ctl_state *state);

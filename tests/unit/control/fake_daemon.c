@@ -68,6 +68,12 @@ enum qr_error ctl_ledger_submit(struct ctl_ledger *ledger, const struct ctl_ledg
 	return QR_OK;
 }
 
+int ctl_ledger_version(struct ctl_ledger *ledger)
+{
+	(void)ledger;
+	return CTL_STATE_VERSION;
+}
+
 enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout)
 {
 	(void)timeout;

@@ -38,7 +38,8 @@ static bool apply(const char *type, json_t *args, unsigned row)
 	bool accepted;
 
 	ctl_json_set(args, qr_settings[row].name, ctl_json_setting(&settings, row));
-	text = ctl_ledger_text(&(struct ctl_ledger_record){.type = type, .args = args});
+	text = ctl_ledger_text_as(&(struct ctl_ledger_record){.type = type, .args = args},
+				  CTL_STATE_VERSION_PREVIOUS);
 	accepted = records_apply_raw(&records, text).accepted;
 	free(text);
 	json_decref(args);
@@ -140,7 +141,7 @@ static void a_record_that_creates_a_log_carries_each_setting(void **state)
 		assert_int_equal(apply("log.create", args, row),
 				 qr_settings[row].when != QR_SET_IN_FILE);
 		assert_int_equal(records_snapshot_version(&records),
-				 qr_settings[row].version == 1 ? 2 : CTL_STATE_VERSION);
+				 qr_settings[row].version == 1 ? 2 : CTL_STATE_VERSION_PREVIOUS);
 		if (qr_settings[row].when != QR_SET_IN_FILE)
 			expect_settings(name, &settings);
 	}
@@ -205,7 +206,7 @@ static void properties_are_patched_whole_or_not_at_all(void **state)
 	expect_settings("a", &(struct qr_log_settings){0});
 	assert_int_equal(ctl_state_room(records.state), room);
 	assert_string_equal(ctl_json_word(ctl_state_log(records.state, 0)->properties, "x"), "1");
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	assert_true(records_apply(&records, "log.alter", "'name':'a','properties':{'x':null}")
 			    .accepted);
 	assert_int_equal(ctl_state_room(records.state), room);

@@ -35,11 +35,11 @@ struct ctl_outcome records_apply_raw(struct records *records, const char *text)
 struct ctl_outcome records_repeat(struct records *records, const char *id, const char *type,
 				  const char *args)
 {
-	return apply(records,
-		     ctl_heap_print("{'v':%d,'type':'%s','id':'%s','by':'operator',"
-				    "'at_ms':%llu,'args':{%s}}",
-				    records->version != 0 ? records->version : CTL_STATE_VERSION,
-				    type, id, (unsigned long long)records->at_ms, args));
+	return apply(records, ctl_heap_print("{'v':%d,'type':'%s','id':'%s','by':'operator',"
+					     "'at_ms':%llu,'args':{%s}}",
+					     records->version != 0 ? records->version
+								   : CTL_STATE_VERSION_PREVIOUS,
+					     type, id, (unsigned long long)records->at_ms, args));
 }
 
 struct ctl_outcome records_apply(struct records *records, const char *type, const char *args, ...)

@@ -9,7 +9,7 @@
 
 struct records {
 	struct ctl_state *state;
-	int version;	 /* of the records that follow; 0: the newest */
+	int version;	 /* of the records that follow; 0: that of the previous release */
 	uint64_t at_ms;	 /* of the next record */
 	unsigned number; /* of ids that were made up */
 };

@@ -227,7 +227,7 @@ static void a_log_grows_past_other_logs_and_is_deleted_whole(void **state)
 	assert_true(records_apply(&records, "log.grow",
 				  "'name':'b','partitions':2,'placement':[[2]],'group':70000")
 			    .accepted);
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	records_restart(&records);
 	expect_partition(65537, "b", 0);
 	assert_null(ctl_state_find_group(records.state, 65538, &partition));
@@ -437,7 +437,7 @@ static void the_services_log_has_records_of_its_own(void **state)
 		"bad-name");
 	assert_int_equal(records_snapshot_version(&records), 2);
 	assert_true(records_apply(&records, "services.create", args).accepted);
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	records_restart(&records);
 	assert_string_equal(records_apply(&records, "services.create", args).problem, "log-exists");
 	assert_string_equal(records_apply(&records, "log.delete", "'name':'_services'").problem,
@@ -456,7 +456,7 @@ static void a_grant_on_services_that_version_3_refused_stays_refused(void **stat
 		records_apply(&records, "role.create",
 			      "'name':'shop','grants':[{'resource':'services','verbs':['call']}]")
 			.accepted);
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	records_restart(&records);
 }
 
@@ -529,7 +529,7 @@ static void a_restored_log_exists_once_all_members_have_its_files(void **state)
 	const struct ctl_state_log *log;
 
 	(void)state;
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	expect_refused(records_apply(&records, "log.create", "'name':'back','placement':[[1]]"),
 		       "log-exists", "being restored");
 	expect_refused(

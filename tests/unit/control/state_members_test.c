@@ -16,7 +16,7 @@ static void advertised_addresses_last_until_they_are_withdrawn(void **state)
 			    .accepted);
 	assert_true(
 		records_apply(&records, "node.move", "'node':2,'host':'10.0.0.9:7100'").accepted);
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	records_restart(&records);
 	node = ctl_state_find_node(records.state, 2);
 	assert_int_equal(node->advertise.port, 7200);
@@ -28,7 +28,7 @@ static void advertised_addresses_last_until_they_are_withdrawn(void **state)
 	node = ctl_state_find_node(records.state, 2);
 	assert_int_equal(node->advertise.port, 0);
 	assert_int_equal(node->host.port, 7100); /* the record moves no node */
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 }
 
 static void a_node_comes_moves_and_leaves_for_good(void **state)
@@ -105,7 +105,7 @@ static void released_numbers_are_reused_in_turn(void **state)
 	(void)records_apply(&records, "node.release", "'nodes':[5],'group':65536");
 	(void)records_apply(&records, "node.release", "'nodes':[4,5],'group':65536");
 	records_restart(&records);
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	expect_refused(reuse(1, "6"), "nodes-exhausted", "have been used");
 	assert_int_equal(node_of(reuse(1, "4,5")), 5);
 	assert_int_equal(node_of(reuse(1, "4,5")), 5);
@@ -148,7 +148,7 @@ static void an_invitation_admits_once_however_many_follow(void **state)
 	(void)state;
 	assert_true(admit(1000, ",'above':1,'rack':'b'").accepted);
 	records_restart(&records);
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	assert_string_equal(ctl_state_find_node(records.state, 2)->rack, "b");
 	assert_int_equal(ctl_state_operation_count(records.state), 0);
 	expect_refused(admit(1000, ""), "invitation-used", "quorate node invite");
@@ -400,7 +400,7 @@ static void a_restore_voids_addresses_and_operations_once(void **state)
 	records_restart(&records);
 	assert_true(ctl_state_is_recent_founding(records.state));
 	assert_int_equal(ctl_state_origin(records.state), 0xab);
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	assert_int_equal(ctl_state_find_operation(records.state, drain)->state,
 			 CTL_OPERATION_FAILED);
 	assert_int_equal(ctl_state_find_node(records.state, 2)->host.port, 0);

@@ -183,7 +183,7 @@ static void trim_is_a_right_of_its_own(void **state)
 	(void)state;
 	ACCEPTED("role.create", "'name':'t','grants':[%s,%s]", LOGS("a*", "'trim'"),
 		 LOGS("kafka.groups", "'trim'"));
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	ACCEPTED("user.create", "'name':'ada','roles':['t']");
 	assert_string_equal(may(CTL_IDENTITY_TRIM, "ab"), "t");
 	assert_string_equal(may(SEAL_ADMIN | CTL_RIGHT_DELETE, "ab"), "");

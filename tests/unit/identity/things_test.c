@@ -35,7 +35,7 @@ static void the_version_rises_with_the_first_record_only(void **state)
 	assert_int_equal(records_snapshot_version(&records), 2);
 	ACCEPTED("user.create", "'name':'ada'");
 	ACCEPTED("user.delete", "'name':'ada'");
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 }
 
 static void the_audit_log_has_records_of_its_own(void **state)
@@ -45,7 +45,7 @@ static void the_audit_log_has_records_of_its_own(void **state)
 	REFUSED("bad-name", "log.adopt", "'name':'_audit','group':70000,'placement':[[1]]");
 	REFUSED("bad-name", "audit.create", "'name':'_other','placement':[[1]]");
 	ACCEPTED("audit.adopt", "'name':'_audit','group':70000,'placement':[[1]]");
-	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION);
+	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);
 	REFUSED("log-exists", "audit.create", "'name':'_audit','placement':[[1]]");
 	ACCEPTED("log.alter", "'name':'_audit','retention_bytes':1000000");
 	REFUSED("log-of-the-cluster", "log.delete", "'name':'_audit'");

@@ -257,7 +257,7 @@ static void end(void)
 	struct ctl_state *restored;
 	json_t *again;
 
-	assert_int_equal(ctl_json_number(saved, "v"), CTL_STATE_VERSION_AUTOPILOT);
+	assert_int_equal(ctl_json_number(saved, "v"), CTL_STATE_VERSION);
 	assert_int_equal(ctl_state_restore(saved, &restored), QR_OK);
 	again = ctl_state_save(restored);
 	assert_true(json_equal(saved, again));
