@@ -70,6 +70,7 @@ qr_node_sources = files(
   'leader/membership.c',
   'leader/retain.c',
   'leader/room.c',
+  'leader/stalls.c',
   'leader/undecided.c',
   'lookup.c',
   'notices.c',

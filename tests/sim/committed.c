@@ -363,6 +363,38 @@ static void check_kept_bytes(struct sim_world *world, const struct sim_log *log)
 		sim_fail(world, 9, "the cutoff keeps only %lu blocks", (unsigned long)blocks);
 }
 
+/** Returns true if the entry writes or deletes the cursor that stores the readers' stalls. */
+static bool add_stalls(struct sim_log *log, struct qr_reader payload)
+{
+	uint32_t slot = qr_slot_read(&payload);
+	const struct qr_cursor cursor = qr_cursor_read(&payload);
+	struct qr_reader note = qr_reader_over(cursor.note.bytes, cursor.note.size_bytes);
+	bool is_named = strcmp(cursor.name, DP_STALLS_CURSOR) == 0;
+
+	if (!is_named && !(log->has_stalls && slot == log->stalls_slot))
+		return false;
+	log->has_stalls = is_named;
+	log->stalls_slot = slot;
+	log->first_held = UINT64_MAX;
+	while (qr_reader_left(&note) != 0 && !note.failed) {
+		qr_offset offset = qr_read_u64(&note);
+
+		if (qr_read_u64(&note) != 0)
+			log->first_held = qr_earlier(log->first_held, offset);
+	}
+	return true;
+}
+
+/** Only full disks, a base or an operator's trim of a compacted log may pass a stored hold. */
+static void check_hold(struct sim_world *world, const struct sim_log *log, qr_offset start)
+{
+	if (log->has_stalls && start > log->first_held && world->count.no_space == 0 &&
+	    !sim_plan_compacts(world->plan)) {
+		sim_fail(world, 33, "retention passes record %lu, which stalled readers still need",
+			 (unsigned long)log->first_held);
+	}
+}
+
 /** A start only moves on. Before format 4, its first entry begins a segment. */
 static void add_trim(struct sim_world *world, struct sim_log *log, const struct store_entry *trim,
 		     struct qr_reader payload)
@@ -381,6 +413,7 @@ static void add_trim(struct sim_world *world, struct sim_log *log, const struct 
 			sim_fail(world, 33, "the cutoff passes an undecided record");
 		world->count.compaction.trims += sim_plan_compacts(world->plan);
 		check_kept_bytes(world, log);
+		check_hold(world, log, log->cutoff);
 		return;
 	}
 	if (error != QR_OK || start.before > log->count ||
@@ -402,6 +435,8 @@ static void add_trim(struct sim_world *world, struct sim_log *log, const struct 
 		sim_fail(world, 33, "a trim passes the undecided record %lu",
 			 (unsigned long)log->visible_end);
 	}
+	if (start.offset > log->cutoff)
+		check_hold(world, log, start.offset);
 	if (before->is_spill)
 		sim_fail(world, 9, "the log would begin inside a spilled record");
 	sim_archiver_check_trim(world, log, trim, &start, kept);
@@ -432,8 +467,8 @@ static void add_entry(struct sim_world *world, qr_node node, qr_group group,
 	if (decoded.kind == QR_ENTRY_SESSION)
 		add_session_changes(world, log, payload);
 	if (!sim_bases_entry(world, group, &decoded, payload) && decoded.kind == QR_ENTRY_CURSOR &&
-	    !sim_electors_committed(world, group, payload) && !world->plan->has_machines &&
-	    !sim_verdicts_cursor(world, group, payload))
+	    !add_stalls(log, payload) && !sim_electors_committed(world, group, payload) &&
+	    !world->plan->has_machines && !sim_verdicts_cursor(world, group, payload))
 		sim_workers_committed(world, group, payload);
 	if (decoded.kind == QR_ENTRY_TRIM)
 		add_trim(world, log, &decoded, payload);

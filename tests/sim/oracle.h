@@ -131,6 +131,9 @@ struct sim_log {
 	struct qr_cursor pipeline;
 	qr_offset consumed_end; /* committed transactions have consumed the records before it */
 	uint64_t name_holder;
+	bool has_stalls; /* the cursor DP_STALLS_CURSOR exists, */
+	uint32_t stalls_slot;
+	qr_offset first_held; /* and this is the lowest offset that it names */
 
 	/* bases.c */
 	struct wire_base base;

@@ -561,6 +561,48 @@ static void stalled_readers_get_time_to_catch_up_under_a_new_leader(void **state
 	story_end(story);
 }
 
+/** The records from `first` on stay for `hold_ns`, and go within `spare_ns` after that. */
+static void expect_hold(struct story *story, qr_offset first, qr_ns hold_ns, qr_ns spare_ns)
+{
+	const struct sim_log *log = &story->world.oracle.logs[OTHER];
+
+	story_run(story, hold_ns);
+	assert_true(log->has_stalls);
+	assert_true(log->deleted_before <= first);
+	STORY_AWAIT_IN(story, STORY_STEP_NS, spare_ns, log->start.offset > first);
+	assert_false(log->has_stalls);
+	story_end(story);
+}
+
+static void a_restart_of_all_nodes_does_not_shorten_a_stall(void **state)
+{
+	struct story *story = begin_with_retention(22, STORY_SECOND);
+
+	(void)state;
+	(void)stage(story, OTHER);
+	stream(story);
+	story_run(story, 14 * STORY_SECOND);
+	restart_all(story);
+	commit(story);
+	(void)result(story);
+	expect_hold(story, transactor(story)->participants[OTHER]->first_offset, 12 * STORY_SECOND,
+		    10 * STORY_SECOND);
+}
+
+/** In the first run, the leader has had no time to store the end of the stall. */
+static void a_restart_of_all_nodes_keeps_the_time_to_catch_up(void **state)
+{
+	(void)state;
+	for (qr_ns pause_ns = 0; pause_ns <= 3 * STORY_SECOND; pause_ns += 3 * STORY_SECOND) {
+		struct story *story = begin_with_retention(23, STORY_SECOND);
+		qr_offset first = stall_readers(story);
+
+		story_run(story, pause_ns);
+		restart_all(story);
+		expect_hold(story, first, 8 * STORY_SECOND - pause_ns, 10 * STORY_SECOND);
+	}
+}
+
 static void one_long_transaction_after_another_does_not_stop_retention(void **state)
 {
 	struct story *story = begin_with_retention(20, STORY_SECOND);
@@ -855,6 +897,8 @@ int main(void)
 		cmocka_unit_test(a_deposed_leader_tells_no_outcome),
 		cmocka_unit_test(retention_waits_for_an_undecided_part_across_a_restart),
 		cmocka_unit_test(stalled_readers_get_time_to_catch_up_under_a_new_leader),
+		cmocka_unit_test(a_restart_of_all_nodes_does_not_shorten_a_stall),
+		cmocka_unit_test(a_restart_of_all_nodes_keeps_the_time_to_catch_up),
 		cmocka_unit_test(one_long_transaction_after_another_does_not_stop_retention),
 		cmocka_unit_test(full_disks_end_the_time_to_catch_up),
 		cmocka_unit_test(a_verdict_needs_no_scan_even_after_a_restart),

@@ -158,7 +158,7 @@ static bool is_over_quota(const struct dp_cursors *cursors, uint64_t creator, ui
 static bool is_permanent(const char *name)
 {
 	return wire_is_base_cursor(name) || wire_is_election_cursor(name) ||
-	       strcmp(name, WIRE_MACHINE_CURSOR) == 0;
+	       strcmp(name, WIRE_MACHINE_CURSOR) == 0 || strcmp(name, DP_STALLS_CURSOR) == 0;
 }
 
 /** The slot that has been unused for longest, and for at least UNUSED_NS; or DP_ROW_NONE. */
@@ -234,7 +234,8 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 		       : (struct qr_cursor){.index = partition->cursors.freed, .creator = subject};
 	enum qr_error error;
 
-	if (dp_group_is_internal(group) || wire_is_election_cursor(request->name))
+	if (dp_group_is_internal(group) || wire_is_election_cursor(request->name) ||
+	    strcmp(request->name, DP_STALLS_CURSOR) == 0)
 		return QR_DENIED;
 	if (wire_is_base_cursor(request->name) &&
 	    (group->config.settings.compaction == QR_COMPACTION_OFF ||

@@ -38,16 +38,6 @@ static qr_index mark_of(const struct dp_core *core, const struct dp_group *group
 	return group->archived;
 }
 
-/** A quorum also lacks room while followers recover their hard state, which no trim helps. */
-static bool is_disk_full(const struct dp_core *core, const struct dp_group *group)
-{
-	bool is_any_full = store_log_condition(group->log) == QR_NO_SPACE;
-
-	for (uint32_t p = 0; p < core->peer_count; p++)
-		is_any_full |= group->links[p].full_ns != 0;
-	return is_any_full && dp_room_is_full(core, group);
-}
-
 /** The cluster's own logs are small, and every restore needs them. */
 static bool may_skip_mark(const struct dp_core *core, const struct dp_group *group)
 {
@@ -60,7 +50,7 @@ static bool may_skip_mark(const struct dp_core *core, const struct dp_group *gro
 
 	if (group->config.settings.archive_hold == QR_HOLD_ALWAYS || dp_group_is_internal(group))
 		return false;
-	return is_disk_full(core, group) ||
+	return dp_room_lacks_space(core, group) ||
 	       (free_bytes < core->disk_total_bytes / SCARCE_PART &&
 		(is_urgent || waited_ns >= PATIENCE_PERIODS * core->config.reclaim_ns));
 }

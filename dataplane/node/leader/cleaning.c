@@ -73,11 +73,7 @@ qr_offset dp_cleaning_first_unread(const struct dp_group *group)
 	/* A state machine needs all its records, until its instances trim them. */
 	if (dp_cursors_mark_machine(&group->partition->cursors))
 		return dp_group_start(group);
-	if (group->stalls.hold.until_ns != 0)
-		return group->stalls.hold.offset;
-	if (group->stalls.since_ns != 0) /* the stall may have ended since the last tick */
-		return group->stalls.offset;
-	return group->partition->transactions.visible_end;
+	return dp_stalls_first_held(group);
 }
 
 struct wire_ages dp_cleaning_ages(const struct dp_core *core, const struct dp_group *group,

@@ -30,7 +30,7 @@ struct dp_cleaning {
 void dp_cleaning_tick(const struct dp_core *core, struct dp_group *group);
 /** The records below the result have passed retention_age, whatever their append times say. */
 qr_offset dp_cleaning_expired_end(const struct dp_core *core, const struct dp_group *group);
-/** The first record that retention must keep for stalled readers or a state machine (retain.c). */
+/** The first record that retention must keep for stalled readers or a state machine (stalls.c). */
 qr_offset dp_cleaning_first_unread(const struct dp_group *group);
 struct wire_ages dp_cleaning_ages(const struct dp_core *core, const struct dp_group *group,
 				  const struct qr_cursor *cursor);

@@ -99,6 +99,13 @@ qr_index dp_archive_wanted(const struct dp_core *core, const struct dp_group *gr
 QR_MUST_USE enum qr_error dp_archive_mark(const struct dp_core *core, struct dp_group *group,
 					  uint64_t timeline, qr_index mark, uint64_t chain);
 
+/* ---- stalls.c ---- */
+
+/** Watch where transactions stall readers, in any role. A leader may append a cursor entry. */
+void dp_stalls_tick(struct dp_core *core, struct dp_group *group);
+/** The first record that readers cannot see yet, or for which they still have time to catch up. */
+qr_offset dp_stalls_first_held(const struct dp_group *group);
+
 /* ---- retain.c ---- */
 
 /** Append a trim entry if this replica leads and retention asks for one. Part of housekeeping. */
@@ -154,6 +161,8 @@ static inline bool dp_room_is_full(const struct dp_core *core, const struct dp_g
 {
 	return store_log_condition(group->log) == QR_NO_SPACE || !dp_room_in_quorum(core, group);
 }
+/** As dp_room_is_full, but only if a full disk is the cause, so that deleting records helps. */
+bool dp_room_lacks_space(const struct dp_core *core, const struct dp_group *group);
 /** True if the leader's entry `index` has long been uncommitted because a quorum is full. */
 bool dp_room_is_stranded(const struct dp_core *core, const struct dp_group *group, qr_index index);
 /** Transfer leadership, or step down, if full disks block this leader. Called at every tick. */

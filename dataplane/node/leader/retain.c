@@ -18,7 +18,7 @@
  *
  * Nothing deletes a record beyond the visible end, because no reader can have seen that record.
  * After a transaction has stalled readers, they get as long again to catch up, unless disks are
- * full.
+ * full (stalls.c).
  *
  * A trim waits for the archive, unless that would fill the disks with deleted records (archive.c).
  *
@@ -34,32 +34,6 @@
 
 #define HELD_STEPS_MIN 2       /* a follower may always delay this many deletions */
 #define HOMES_KEPT_PERIODS 60u /* of reclaim_ns */
-#define CATCH_UP_MAX_NS ((qr_ns)WIRE_RELAYED_OPEN_MAX_MS * QR_MS)
-
-/** Followers watch too, so that a new leader keeps the holds. */
-static void watch_stalls(struct dp_stalls *stalls, const struct dp_partition_state *partition,
-			 qr_ns now_ns)
-{
-	qr_offset visible_end = partition->transactions.visible_end;
-
-	if (stalls->since_ns != 0 && stalls->offset != visible_end) {
-		qr_ns until_ns = now_ns + qr_earlier(now_ns - stalls->since_ns, CATCH_UP_MAX_NS);
-
-		if (stalls->next.until_ns == 0)
-			stalls->next.offset = stalls->offset;
-		if (stalls->next.until_ns < until_ns)
-			stalls->next.until_ns = until_ns;
-		stalls->since_ns = 0;
-	}
-	if (stalls->since_ns == 0 && visible_end < partition->committed_end) {
-		stalls->offset = visible_end;
-		stalls->since_ns = now_ns;
-	}
-	if (now_ns >= stalls->hold.until_ns) {
-		stalls->hold = stalls->next;
-		stalls->next = (struct dp_hold){0};
-	}
-}
 
 /** True if the log may still keep the entries before `start` for a follower. */
 static bool may_hold(const struct dp_core *core, const struct dp_group *group,
@@ -206,9 +180,7 @@ static void move_start(struct dp_core *core, struct dp_group *group)
 
 void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 {
-	watch_stalls(&group->stalls, group->partition, core->now_ns);
-	if (dp_group_is_leader(group) && dp_room_is_full(core, group))
-		group->stalls.hold = group->stalls.next = (struct dp_hold){0};
+	dp_stalls_tick(core, group);
 	if (dp_history_awaits_settings(core))
 		return;
 	/* Wait until the trims of earlier leaders, and this leader's latest trim, are applied. */

@@ -88,6 +88,16 @@ bool dp_room_in_live_quorum(const struct dp_core *core, const struct dp_group *g
 	return has_room(core, group, true);
 }
 
+/* A quorum also lacks room while followers recover their hard state, which no trim helps. */
+bool dp_room_lacks_space(const struct dp_core *core, const struct dp_group *group)
+{
+	bool is_any_full = store_log_condition(group->log) == QR_NO_SPACE;
+
+	for (uint32_t p = 0; p < core->peer_count; p++)
+		is_any_full |= group->links[p].full_ns != 0;
+	return is_any_full && dp_room_is_full(core, group);
+}
+
 /** The nodes that would lead better. None if this leader has led too briefly to hand over. */
 static qr_nodes better_nodes(const struct dp_core *core, const struct dp_group *group)
 {

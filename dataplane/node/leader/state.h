@@ -72,12 +72,21 @@ struct dp_hold {
 	qr_ns until_ns;
 };
 
-/** What retention keeps for readers that an undecided transaction has stalled: leader/retain.c. */
+#define DP_STALLS_CURSOR "@quorate.stalls"
+
+/** What retention keeps for readers that an undecided transaction has stalled: leader/stalls.c. */
 struct dp_stalls {
 	qr_offset offset; /* where readers wait now */
 	qr_ns since_ns;	  /* 0: readers do not wait */
+	qr_ns earlier_ns; /* how long they had waited by since_ns, under earlier leaders */
 	struct dp_hold hold;
 	struct dp_hold next; /* covers the stalls that end while `hold` lasts */
+
+	/* Only a leader uses the rest. */
+	qr_term loaded_term; /* in which it has read the cursor */
+	qr_ns stored_ns;     /* the length of the present stall in the cursor; 0: it is not there */
+	bool is_changed;     /* the cursor is out of date */
+	bool is_waived;	     /* disks are full, so no hold counts */
 };
 
 struct dp_leaders {
