@@ -212,6 +212,8 @@ static enum qr_error adapt(const struct dp_host *host, struct store_roster_log *
 	const struct dp_host_roster *roster = host->roster;
 	const struct store_roster_log *known = dp_roster_known(roster, log->group);
 
+	if (log->follows_file) /* The peer's file decides nothing here. */
+		return QR_STALE;
 	if (known == NULL &&
 	    (log->group < DP_MADE_FIRST || store_roster_is_closed(&roster->saved, log->group)))
 		return QR_STALE;
@@ -237,8 +239,8 @@ static bool changes_settings(const struct dp_host *host, const struct store_rost
 }
 
 /**
- * Settings change last, and only if the node accepts everything else. A node that refuses a log
- * gets no version from its daemon either, so its settings may be newer than its version says.
+ * Settings without a revision change last, and only if the node accepts everything else. A node
+ * that refuses a log gets no version from its daemon, so they may be newer than its version says.
  */
 static enum qr_error open_logs(struct dp_host *host, struct dp_lines_layout *layout,
 			       struct dp_problem *problem)
@@ -280,6 +282,8 @@ static enum qr_error apply(struct dp_host *host, uint64_t version, struct dp_lin
 	const struct store_roster_ranges deleted = {layout->deleted, layout->deleted_count};
 	enum qr_error error = dp_host_set_layout(host, 0, &deleted, problem);
 
+	if (error == QR_OK)
+		error = dp_roster_take_newer(host, layout->logs, layout->log_count, problem);
 	/* A hold for the archive begins even if the node refuses the rest, and ends last. */
 	if (error == QR_OK && layout->timeline != 0)
 		error = dp_host_set_timeline(host, layout->timeline, problem);

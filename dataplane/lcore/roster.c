@@ -4,6 +4,9 @@
  * directory (storage/io/roster.h), so it serves them after a restart without being told again. What
  * was changed by a command stays so, whatever the configuration says.
  *
+ * A row's settings change only for a higher revision, or while both revisions are 0. An offer of
+ * older settings is no error, and the node follows the rest of it.
+ *
  * Making one: its folder and files are made and opened (replicas.c); the node remembers it; then
  * the roster that names it is published, and the cores follow (dataplane/node/hosted.c). Deleting
  * one: the node remembers that the number is used up; a roster without it is published; when the
@@ -105,7 +108,18 @@ static void learn(struct dp_host_roster *roster)
 
 bool dp_roster_is_changed(const struct dp_host_roster *roster, qr_group group)
 {
-	return store_roster_log_of(&roster->saved, group) != NULL;
+	const struct store_roster_log *log = store_roster_log_of(&roster->saved, group);
+
+	return log != NULL && !log->follows_file;
+}
+
+/** A known partition's settings as commands have set them, so with QR_AS_CONFIGURED. */
+static struct qr_log_settings commanded_settings(const struct dp_host_roster *roster,
+						 const struct store_roster_log *known)
+{
+	const struct store_roster_log *log = store_roster_log_of(&roster->saved, known->group);
+
+	return log != NULL ? log->settings : qr_settings_unset(known->settings, known->group);
 }
 
 /* A number that a log of the file names is not reused, so such a founder is the present holder. */
@@ -190,6 +204,7 @@ static struct dp_group_config config_of(const struct dp_host *host,
 		.priority = host->config->priority,
 		.order = {order->higher, order->equal, rotation_of(log), lag_of(host->roster, log)},
 		.settings = log->settings,
+		.revision = log->revision,
 	};
 
 	if (log->waits || dp_roster_is_inherited(host, log)) {
@@ -316,7 +331,7 @@ static bool is_kept(const void *context, qr_group group)
 	const struct store_roster_log *log = store_roster_log_of(saved, group);
 
 	if (log != NULL)
-		return qr_nodes_has(log->hosts, host->node);
+		return log->follows_file || qr_nodes_has(log->hosts, host->node);
 	return !store_roster_is_closed(saved, group);
 }
 
@@ -361,16 +376,46 @@ enum qr_error dp_host_lose_made(struct dp_host *host, struct dp_problem *problem
 	return save(host, problem);
 }
 
+/**
+ * Apply edits of the file to the rows that follow it. A row with commanded settings keeps its name,
+ * so that dp_roster_check_places refuses another section there. Returns true if a row has changed.
+ */
+static bool follow_file(struct dp_host_roster *roster)
+{
+	bool has_changed = false;
+
+	for (uint32_t s = 0; s < roster->seed_count; s++) {
+		struct store_roster_log next = roster->seeds[s];
+		struct store_roster_log *log = store_roster_log_of(&roster->saved, next.group);
+
+		if (log == NULL || !log->follows_file)
+			continue;
+		next.settings = qr_settings_unset(next.settings, next.group);
+		if ((strcmp(log->name, next.name) != 0 || log->partition != next.partition) &&
+		    (qr_settings_diff(&log->settings, &next.settings) & QR_SET_ANY_TIME) != 0)
+			continue;
+		next.settings = log->settings;
+		next.settings.durability = roster->seeds[s].settings.durability;
+		next.revision = log->revision;
+		next.follows_file = true;
+		has_changed |= !dp_lines_is_same_log(log, &next);
+		*log = next;
+	}
+	return has_changed;
+}
+
 /** From the configuration and the node's files. */
 static enum qr_error load(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_roster *roster = host->roster;
 	enum qr_error error;
+	bool is_edited;
 
 	dp_plan_logs(&host->process->plan, host->node, roster->seeds);
 	error = store_roster_load(&host->directory, &roster->saved, &host->cause);
 	if (error != QR_OK)
 		return dp_host_explain(host, error, problem);
+	is_edited = follow_file(roster);
 	learn(roster);
 	error = dp_roster_check_names(&host->process->config, host->node, &roster->saved, problem);
 	if (error == QR_OK)
@@ -378,8 +423,8 @@ static enum qr_error load(struct dp_host *host, struct dp_problem *problem)
 	if (error == QR_OK && host->directory.lost_data)
 		error = dp_host_lose_made(host, problem);
 	/* On a full disk, only files that exist already can record a lower retention. */
-	if (error == QR_OK && roster->saved.serial == 0 &&
-	    host->process->config.control_nodes != 0) {
+	if (error == QR_OK && (is_edited || (roster->saved.serial == 0 &&
+					     host->process->config.control_nodes != 0))) {
 		store_roster_copy(&roster->next, &roster->saved);
 		(void)save(host, &(struct dp_problem){""});
 	}
@@ -433,7 +478,8 @@ enum qr_error dp_host_open_replicas(struct dp_host *host, struct dp_problem *pro
 
 static bool is_same(const struct store_roster_log *a, const struct store_roster_log *b)
 {
-	return a->hosts == b->hosts && qr_settings_diff(&a->settings, &b->settings) == 0;
+	return a->hosts == b->hosts && a->revision == b->revision &&
+	       qr_settings_diff(&a->settings, &b->settings) == 0;
 }
 
 /** Into `next`, as the node is to remember it. */
@@ -445,7 +491,11 @@ static void note(struct dp_host *host, const struct store_roster_log *log,
 	struct store_roster_log new = *log;
 	bool hosts = qr_nodes_has(log->hosts, host->node);
 
+	/* Release 0.5.0 must be able to read rows without a revision, and knows no such flag. */
+	new.follows_file = known != NULL && log->revision != 0 && log->hosts == known->hosts &&
+			   !dp_roster_is_changed(host->roster, log->group);
 	if (known != NULL) {
+		QR_ASSERT(log->revision >= known->revision);
 		new.left = known->left || (qr_nodes_has(known->hosts, host->node) && !hosts);
 		new.waits = known->waits || !hosts;
 	} else {
@@ -456,6 +506,51 @@ static void note(struct dp_host *host, const struct store_roster_log *log,
 	} else {
 		store_roster_add(next, &new);
 	}
+}
+
+enum qr_error dp_roster_take_newer(struct dp_host *host, const struct store_roster_log *logs,
+				   uint32_t count, struct dp_problem *problem)
+{
+	struct dp_host_roster *roster = host->roster;
+	bool changes = false;
+	enum qr_error error;
+
+	store_roster_copy(&roster->next, &roster->saved);
+	for (uint32_t l = 0; l < count; l++) {
+		const struct store_roster_log *known = dp_roster_known(roster, logs[l].group);
+		struct store_roster_log log = logs[l];
+		struct dp_problem refusal; /* whoever opens the whole offer reports it */
+
+		if (known == NULL || log.revision <= known->revision)
+			continue;
+		log.hosts = known->hosts;
+		if (log.follows_file) {
+			log.founders = known->founders;
+			log.settings.durability = known->settings.durability;
+		}
+		if (dp_roster_check_known(roster, &log, &refusal) != QR_OK ||
+		    dp_roster_check_log(roster->config, roster, &log, &refusal) != QR_OK)
+			continue;
+		note(host, &log, known);
+		changes = true;
+	}
+	error = changes ? save(host, problem) : QR_OK;
+	if (changes && error == QR_OK)
+		publish(host);
+	return error;
+}
+
+/** The offer, with the node's own settings in place of older ones. */
+static struct store_roster_log with_newest_settings(const struct dp_host_roster *roster,
+						    struct store_roster_log offer)
+{
+	const struct store_roster_log *known = dp_roster_known(roster, offer.group);
+
+	if (known != NULL && known->revision != 0 && offer.revision <= known->revision) {
+		offer.settings = commanded_settings(roster, known);
+		offer.revision = known->revision;
+	}
+	return offer;
 }
 
 static void forget_failure(struct dp_host_roster *roster, qr_group group)
@@ -555,17 +650,20 @@ static void carry_out(struct dp_host *host, const struct store_roster_log *logs,
 enum qr_error dp_host_open_logs(struct dp_host *host, const struct store_roster_log *logs,
 				uint32_t count, struct dp_problem *ret_problem)
 {
-	enum qr_error first =
-		dp_host_has_room(host, dp_replicas_count_new(host, logs, count), ret_problem);
+	enum qr_error first = dp_roster_take_newer(host, logs, count, ret_problem);
 	bool changes = false;
 
+	if (first == QR_OK)
+		first = dp_host_has_room(host, dp_replicas_count_new(host, logs, count),
+					 ret_problem);
 	if (first != QR_OK)
 		return first;
 	host->directory.is_synced = dp_replicas_create(host, logs, count);
 	store_roster_copy(&host->roster->next, &host->roster->saved);
 	for (uint32_t l = 0; l < count; l++) {
+		const struct store_roster_log log = with_newest_settings(host->roster, logs[l]);
 		struct dp_problem problem;
-		enum qr_error error = prepare(host, &logs[l], &changes, &problem);
+		enum qr_error error = prepare(host, &log, &changes, &problem);
 
 		if (error != QR_OK && first == QR_OK) {
 			first = error;
@@ -694,13 +792,7 @@ static void view_known(const struct dp_host_roster *roster, uint32_t position,
 	const struct dp_replica *replica = dp_replica_find(roster, log->group);
 
 	*view = (struct dp_log_view){.log = *log};
-	if (is_seed(log->group)) {
-		const struct store_roster_log *said =
-			store_roster_log_of(&roster->saved, log->group);
-
-		view->log.settings = said != NULL ? said->settings
-						  : qr_settings_unset(log->settings, log->group);
-	}
+	view->log.settings = commanded_settings(roster, log);
 	if (replica != NULL && replica->closing)
 		view->state = DP_LOG_CLOSING;
 	for (uint32_t f = 0; f < roster->failure_count; f++) {

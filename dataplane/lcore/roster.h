@@ -52,12 +52,18 @@ struct dp_host_roster {
 
 /* ---- roster.c ---- */
 
-/** A command has said something of it. */
+/** True if a command has created the partition, or has taken its hosts from the file. */
 bool dp_roster_is_changed(const struct dp_host_roster *roster, qr_group group);
 /** True if an earlier holder of the node's number may have had a replica of the partition. */
 bool dp_roster_is_inherited(const struct dp_host *host, const struct store_roster_log *log);
 /** NULL: no log has the group. */
 const struct store_roster_log *dp_roster_known(const struct dp_host_roster *roster, qr_group group);
+/**
+ * Adopt the settings of the known partitions that are offered with a higher revision, and nothing
+ * else of the offers. Errors: QR_NO_SPACE, QR_IO.
+ */
+enum qr_error dp_roster_take_newer(struct dp_host *host, const struct store_roster_log *logs,
+				   uint32_t count, struct dp_problem *problem);
 /** Delete these groups and raise the layout's version, in one save. Errors: QR_NO_SPACE, QR_IO. */
 enum qr_error dp_roster_close_ranges(struct dp_host *host,
 				     const struct store_roster_ranges *deleted, uint64_t version,

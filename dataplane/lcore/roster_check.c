@@ -115,7 +115,7 @@ enum qr_error dp_roster_check_known(const struct dp_host_roster *roster,
 		if (known->group == log->group && same_name && known->founders == log->founders &&
 		    (qr_settings_diff(&known->settings, &settings) & ~(unsigned)QR_SET_ANY_TIME) ==
 			    0)
-			return QR_OK;
+			break;
 		if (known->group != log->group) {
 			return dp_refuse(problem, QR_CONFIG,
 					 "%s/%u is group %u: close that one first", known->name,
@@ -126,7 +126,8 @@ enum qr_error dp_roster_check_known(const struct dp_host_roster *roster,
 				 "durability do not change",
 				 known->group, known->name, known->partition);
 	}
-	if (roster->next.log_count == STORE_ROSTER_LOGS_MAX) {
+	if (roster->next.log_count == STORE_ROSTER_LOGS_MAX &&
+	    store_roster_log_of(&roster->next, log->group) == NULL) {
 		return dp_refuse(problem, QR_NO_MEMORY, "%u partitions exist: delete some",
 				 STORE_ROSTER_LOGS_MAX);
 	}

@@ -78,6 +78,8 @@ struct dp_line dp_lines_print_log(const struct store_roster_log *log)
 
 	if (log->left)
 		put(&line, " old");
+	if (log->follows_file)
+		put(&line, " configured");
 	return line;
 }
 
@@ -269,6 +271,9 @@ const char *dp_lines_read_log(char *line, struct store_roster_log *ret_log)
 		return wrong;
 	log.left = strcmp(more, "old") == 0;
 	if (log.left)
+		more = dp_lines_word(&line);
+	log.follows_file = strcmp(more, "configured") == 0;
+	if (log.follows_file)
 		more = dp_lines_word(&line);
 	if (more[0] != '\0')
 		return more;

@@ -3,7 +3,7 @@
  * both use these functions, so neither knows the words. dataplane/quorated/commands.h has the
  * commands.
  *
- *   log     65536 events 0 1,2,3 1,2,3 quorum 0 - [old]
+ *   log     65536 events 0 1,2,3 1,2,3 quorum 0 - [old] [configured]
  *   view    65536 events 0 1,2,3 1,2,3 quorum 0 - state open|closing|failed REASON IN WORDS
  *   spare   spare 7 of 8 [lost 65538]
  *   node    4 10.0.0.4 7100 fd01::4|-, or: 4 gone
@@ -57,9 +57,9 @@ struct dp_line {
 	char text[448 + 64 * QR_SETTING_COUNT];
 };
 
-/** `left` is "old"; `waits` is the node's own, and in no line. */
+/** `left` is "old", and `follows_file` is "configured". No line has `waits`. */
 struct dp_line dp_lines_print_log(const struct store_roster_log *log);
-/** Without `left` and `waits`. */
+/** Without `left`, `waits` and `follows_file`. */
 struct dp_line dp_lines_print_view(const struct dp_log_view *view);
 struct dp_line dp_lines_print_spare(const struct dp_spare_view *spare);
 struct dp_line dp_lines_print_node(const struct store_node *node);

@@ -23,6 +23,7 @@ struct dp_group_config {
 	uint8_t priority; /* of this node for leading it, 0..100 */
 	struct qr_election_order order;
 	struct qr_log_settings settings;
+	uint64_t revision; /* of the settings: storage/format/roster.h */
 };
 
 struct dp_peer_config {

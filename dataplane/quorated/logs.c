@@ -15,7 +15,7 @@
 #define NEXT_BYTES 32 /* "next N\n" */
 #define OPEN                                                                                       \
 	"log open GROUP NAME PARTITION HOSTS FOUNDERS quorum|memory RETENTION_BYTES "              \
-	"RETENTION_AGE_MS [engine=raft|paxos] [commit_quorum=N] [old]"
+	"RETENTION_AGE_MS [engine=raft|paxos] [commit_quorum=N] [revision=N] [old]"
 #define LOG_COMMANDS                                                                               \
 	OPEN ", log close GROUP..., log list [FIRST], log version, log room COUNT, log capacity, " \
 	     "log own, log lost GROUP"

@@ -5,7 +5,8 @@
  *   12 lost_below u32, 16 serial u64
  *   24 logs u32, 28 closed ranges u32; then the logs, the ranges and further settings
  *   log      0 group, 4 partition, 8 hosts, 16 founders, 24 retention bytes, 32 retention ns,
- *            40 durability u8, 41 waits u8, 42 left u8, 43 zero, 48 name with zeros
+ *            40 durability u8, 41 waits u8, 42 left u8, 43 follows_file u8, 44 zero,
+ *            48 name with zeros
  *   range    0 first, 4 last
  *   setting  0 group, 4 row (consensus/base/log_settings.h), 8 value
  *
@@ -151,6 +152,7 @@ bool store_roster_merge(struct store_roster *roster, const struct store_roster *
 
 		if (known != NULL) {
 			known->hosts |= offered->hosts;
+			known->follows_file &= offered->follows_file;
 			store_roster_take_newer(known, offered);
 		} else if (!store_roster_is_closed(roster, offered->group)) {
 			if (roster->log_count == STORE_ROSTER_LOGS_MAX)
@@ -176,6 +178,7 @@ static void put_log(uint8_t *at, const struct store_roster_log *log)
 	at[40] = (uint8_t)log->settings.durability;
 	at[41] = log->waits;
 	at[42] = log->left;
+	at[43] = log->follows_file;
 	memcpy(at + 48, log->name, sizeof(log->name));
 }
 
@@ -233,7 +236,8 @@ static void read_log(struct qr_reader *reader, struct store_roster_log *log)
 	log->settings.durability = qr_read_u8(reader);
 	log->waits = qr_read_u8(reader) != 0;
 	log->left = qr_read_u8(reader) != 0;
-	(void)qr_read_bytes(reader, 5);
+	log->follows_file = qr_read_u8(reader) != 0;
+	(void)qr_read_bytes(reader, 4);
 	rest = qr_read_bytes(reader, sizeof(log->name));
 	if (rest != NULL)
 		memcpy(log->name, rest, sizeof(log->name));

@@ -26,6 +26,8 @@ struct store_roster_log {
 	qr_nodes founders; /* members from the beginning */
 	bool waits;	   /* this node has no say in it, founder or not, until a leader tells it */
 	bool left;	   /* its replica was removed here, and what that promised is forgotten */
+	/* The row of a section that commands gave only settings. The file decides the rest. */
+	bool follows_file;
 	struct qr_log_settings settings;
 	uint64_t revision; /* of the settings; it only rises. 0 until the cluster confirms 0.6.0 */
 };
