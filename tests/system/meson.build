@@ -217,6 +217,7 @@ cluster_tests = {
   'resizing': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'restart': {'timeout': 180},
   'sections': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'revisions': {'timeout': 300},
   'expiry': {'timeout': 400},
   'retention': {'timeout': 300},
   'linearizable': {'timeout': 600, 'tools': ['go', 'nft'], 'needs': [libquorate.get_shared_lib()]},
@@ -281,7 +282,7 @@ gate_tests = [
   'compaction_limits', 'counts', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
   'partition', 'pause', 'recover', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
-  'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections',
+  'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections', 'revisions',
 ]
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
