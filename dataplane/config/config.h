@@ -104,6 +104,7 @@ struct dp_log_config {
 	uint32_t partitions;
 	qr_nodes replicas; /* members from the beginning */
 	qr_nodes standby;  /* host it as well, and wait until they are made members */
+	char renamed_from[WIRE_NAME_MAX + 1]; /* empty: a new name means another log */
 	struct qr_log_settings settings;
 	qr_group first_group; /* assigned in the order of the file, from 1 */
 };

@@ -233,6 +233,8 @@ static const struct dp_config_key keys[] = {
 	{LOG("standby", NODES, standby),
 	 .help = "nodes that can join the log later, with 'quorate member add'; until then they "
 		 "hold none of it"},
+	{LOG("renamed_from", NAME, renamed_from),
+	 .help = "the section's previous name; the log keeps its records under the new one"},
 	QR_LOG_SETTINGS(SETTING, SETTING, SETTING)};
 
 #define KEY_COUNT (sizeof(keys) / sizeof(keys[0]))

@@ -34,6 +34,13 @@ enum qr_error dp_roster_check_places(const struct dp_host_roster *roster, qr_nod
 		if (saved == NULL ||
 		    (strcmp(saved->name, seed->name) == 0 && saved->partition == seed->partition))
 			continue;
+		if (strcmp(dp_config_log(roster->config, seed->name)->renamed_from, saved->name) ==
+		    0) {
+			return dp_refuse(problem, QR_CONFIG,
+					 "node %u: log %s cannot be renamed, because commands have "
+					 "changed it: give [log %s] its old name again",
+					 node, saved->name, seed->name);
+		}
 		return dp_refuse(problem, QR_CONFIG,
 				 "node %u: [log %s] is in the position that log %s had, and would "
 				 "get its records: put the sections back as they were, and create "

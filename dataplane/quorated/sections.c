@@ -3,8 +3,10 @@
  * not name their log. So DATA/sections records the groups that each section had at the last start.
  * A removed section stays listed as long as its files exist.
  *
- * A new name in exactly the position of a section from the last start renames that log.
- * A restore from an archive lists all its sections as removed, which allows no new name.
+ * A new name in a section's position is a rename only if `renamed_from` says so. Otherwise it would
+ * serve the old log's records under its own rights and retention.
+ *
+ * The file also records each section's settings, so that a backup can carry them.
  */
 #include "dataplane/quorated/sections.h"
 
@@ -21,10 +23,13 @@
 
 #define PATH_BYTES (DP_CONFIG_DIRECTORY_MAX + STORE_NAME_BYTES)
 #define ROWS_MAX ((size_t)2 * DP_CONFIG_LOGS_MAX)
+#define TEXT_BYTES                                                                                 \
+	((DP_CONFIG_LOGS_MAX + ROWS_MAX) * STORE_SECTION_LINE_BYTES +                              \
+	 DP_CONFIG_LOGS_MAX * STORE_SECTION_SETTINGS_BYTES)
 
 struct sections {
 	char path[PATH_BYTES];
-	char text[ROWS_MAX * STORE_SECTION_LINE_BYTES];
+	char text[TEXT_BYTES];
 	uint32_t count;
 	struct store_section rows[ROWS_MAX];
 };
@@ -81,7 +86,8 @@ static bool is_in_place(const struct dp_node_config *node, const struct store_se
 {
 	bool is_namesake = strcmp(row->name, log->name) == 0;
 
-	if (row->first_group == log->first_group && (is_namesake || !row->is_removed))
+	if (row->first_group == log->first_group &&
+	    (is_namesake || !row->is_removed || strcmp(row->name, log->renamed_from) == 0))
 		return true;
 	if (is_namesake && (!row->is_removed || has_files(node, row, 0, QR_CREATED_FIRST))) {
 		dp_warn("node %u: [log %s] has moved in the configuration, and would "
@@ -101,18 +107,42 @@ static bool is_in_place(const struct dp_node_config *node, const struct store_se
 	return true;
 }
 
+static bool keeps_name(const struct dp_node_config *node, const struct store_section *row,
+		       const struct dp_log_config *log)
+{
+	if (row->first_group != log->first_group || row->is_removed ||
+	    strcmp(row->name, log->name) == 0 || strcmp(row->name, log->renamed_from) == 0)
+		return true;
+	dp_warn("node %u: [log %s] is in the position that log %s had, and would get its "
+		"records: put the sections back as they were, and create new logs with "
+		"'quorate log create'. To rename log %s instead, add this line to the "
+		"section: renamed_from = %s",
+		node->node, log->name, row->name, row->name, row->name);
+	return false;
+}
+
+static bool holds_for_all(const struct dp_config *config, const struct dp_node_config *node,
+			  typeof(keeps_name) check)
+{
+	for (uint32_t r = 0; r < recorded.count; r++) {
+		for (uint32_t l = 0; l < config->log_count; l++) {
+			if (!check(node, &recorded.rows[r], &config->logs[l]))
+				return false;
+		}
+	}
+	return true;
+}
+
 bool dp_sections_check(const struct dp_config *config, qr_nodes nodes)
 {
 	while (nodes != 0) {
 		const struct dp_node_config *node = dp_config_node(config, qr_nodes_take(&nodes));
 
 		(void)load(node);
-		for (uint32_t r = 0; r < recorded.count; r++) {
-			for (uint32_t l = 0; l < config->log_count; l++) {
-				if (!is_in_place(node, &recorded.rows[r], &config->logs[l]))
-					return false;
-			}
-		}
+		/* Moves come first, because `renamed_from` would be wrong advice for them. */
+		if (!holds_for_all(config, node, is_in_place) ||
+		    !holds_for_all(config, node, keeps_name))
+			return false;
 	}
 	return true;
 }
@@ -137,6 +167,10 @@ static void print_rows(const struct dp_config *config, const struct dp_node_conf
 		if (has_files(node, &removed, section.end_group, QR_CREATED_FIRST))
 			text += store_section_print(&removed, text);
 	}
+	for (uint32_t l = 0; l < config->log_count; l++) {
+		text += store_section_print_settings(config->logs[l].first_group,
+						     &config->logs[l].settings, text);
+	}
 }
 
 /** A first start may have died after it wrote the identity and one of these marks. */
@@ -160,7 +194,7 @@ qr_nodes dp_sections_unchecked(const struct dp_config *config, qr_nodes nodes)
 
 void dp_sections_record(const struct dp_config *config, qr_nodes nodes, qr_nodes unchecked)
 {
-	static char text[(DP_CONFIG_LOGS_MAX + ROWS_MAX) * STORE_SECTION_LINE_BYTES];
+	static char text[TEXT_BYTES];
 
 	while (nodes != 0) {
 		const struct dp_node_config *node = dp_config_node(config, qr_nodes_take(&nodes));

@@ -4,7 +4,23 @@
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/text.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+
+/** The input stands for the values of a line of settings. */
+static void check_settings(const char *values)
+{
+	char text[1 + STORE_SECTION_SETTINGS_BYTES];
+	struct qr_log_settings settings;
+	struct qr_log_settings again;
+
+	(void)snprintf(text, sizeof(text), "\nsettings 1 %s", values);
+	if (!store_section_find_settings(text, 1, &settings))
+		return;
+	(void)store_section_print_settings(1, &settings, text + 1);
+	QR_ASSERT(store_section_find_settings(text, 1, &again));
+	QR_ASSERT(qr_settings_diff(&settings, &again) == 0);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
@@ -23,6 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		QR_ASSERT(again.is_removed == section.is_removed &&
 			  strcmp(again.name, section.name) == 0);
 	}
+	check_settings(text);
 	free(text);
 	return 0;
 }

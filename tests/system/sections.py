@@ -20,7 +20,7 @@ def write(nodes, logs, name=None):
   path, replicas = pathlib.Path(nodes.config), ",".join(map(str, nodes.nodes))
   text = re.sub(r"\[log [^[]*", "", path.read_text())
   path = path.with_name(name or path.name)
-  path.write_text(text + "".join(f"[log {log}]\npartitions = {count}\nreplicas = {replicas}\n" for log, count in (("demo", 1), *logs)))
+  path.write_text(text + "".join(f"[log {log}]\npartitions = {count}\nreplicas = {replicas}\n{''.join(more)}" for log, count, *more in (("demo", 1), *logs)))
   return str(path)
 
 
@@ -45,7 +45,10 @@ def edits():
                         ([("first", 1), ("second", 1)], ""),
                         ([("first", 1), ("second", 1), ("new", 1)], "[log new] is in the position that log second had"),
                         ([("first", 1), ("second", 3), ("new", 1)], "[log new] is in the position that log third had"),
-                        ([("renamed", 1), ("second", 3), ("third", 1)], "")):
+                        ([("renamed", 1), ("second", 3), ("third", 1)], "section: renamed_from = first"),
+                        ([("renamed", 1, "renamed_from = third\n"), ("second", 3), ("third", 1)], "section: renamed_from = first"),
+                        ([("renamed", 1, "renamed_from = first\n"), ("second", 3), ("third", 1)], ""),
+                        ([("renamed", 1, "retention_bytes = 1G\n"), ("second", 3), ("third", 1)], "")):
       said = refusal(nodes, write(nodes, logs), "--check")
       check(words in said if words else not said, f"with {logs}: {said}")
       if not said:
@@ -53,6 +56,7 @@ def edits():
         nodes.stop()
     nodes.start()
     equal(nodes.quorate("read", "renamed").stdout, b"one\n", "the records of the renamed log")
+    check(f"\nsettings 2 0 {1 << 30} 0 " in pathlib.Path(nodes.data(1), "sections").read_text(), "the section's retention is recorded")
 
 
 def an_unwritable_list():
