@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """`quorate recover`, and the histories that keep a recovered cluster apart from its source and from old machines."""
 
+import concurrent.futures
 import contextlib
 import glob
 import itertools
@@ -42,6 +43,12 @@ def halt(nodes, daemons, *numbers):
   for node in numbers:
     daemons.kill(node)
     nodes.kill(node)
+
+
+def recover_together(nodes, options, status=0):
+  """Run the command for several nodes at once. `options` has those of each node."""
+  with concurrent.futures.ThreadPoolExecutor(len(options)) as pool:
+    return list(pool.map(lambda node: recover(nodes, node, *options[node], status=status), options))
 
 
 def wait_locked_out(nodes, node):
@@ -122,28 +129,27 @@ def test_everything_lost(nodes):
 
 
 def test_interrupted(nodes):
-  """A node does not start on a directory that is half replaced, and the same command completes it"""
-  halt(nodes, nodes.daemons, 3)
-  data = nodes.data(3)
-  os.makedirs(f"{data}/recovery-cleared/new")
-  os.mkdir(f"{data}/group-unfinished")
-  for name in ("node", "journal-0", "history", "history-2", "group-00000001"):
-    os.rename(f"{data}/{name}", f"{data}/recovery-cleared/new/{name}")
-  done = subprocess.run([nodes.binary("quorated"), "--config", nodes.config, "--node", "3"], capture_output=True, timeout=60, check=False)
-  check(done.returncode != 0, "the node has started")
-  recover(nodes, 3, "no-such-backup")
-  nodes.start(3)
-  nodes.daemons.start(3)
-  nodes.wait_healthy()
-  halt(nodes, nodes.daemons, 3)
-  start = int.from_bytes(pathlib.Path(data, "starts").read_bytes()[:8], "little")
-  shutil.copytree(data, f"{data}.new", ignore=shutil.ignore_patterns("before-recovery-*"))
-  os.makedirs(f"{data}/recovery-ready/start-{start:x}")  # The restore is done, and no file has moved.
-  os.rename(f"{data}.new", f"{data}/recovery-ready/new")
-  recover(nodes, 3, "no-such-backup")
-  nodes.start(3)
-  nodes.daemons.start(3)
-  nodes.wait_healthy()
+  """A node does not start on a directory that is half replaced, and the next command first brings the old files back"""
+  data = pathlib.Path(nodes.data(3))
+  for step in ("recovery-ready", "recovery-cleared"):
+    halt(nodes, nodes.daemons, 3)
+    before = sorted(os.listdir(data))
+    old = [name for name in before if name != "lock" and not name.startswith(("before-recovery-", "recovery"))]
+    shutil.rmtree(data / "recovery", ignore_errors=True)
+    (data / step / "new").mkdir(parents=True)
+    (data / step / "new" / "node").write_text("of the interrupted command")
+    (data / "group-unfinished").mkdir()
+    for name in old if step == "recovery-cleared" else ("node", "group-00000001"):
+      (data / name).rename(data / step / name)
+    if step == "recovery-cleared":
+      (data / "group-00000077").mkdir()
+    done = subprocess.run([nodes.binary("quorated"), "--config", nodes.config, "--node", "3"], capture_output=True, timeout=60, check=False)
+    check(done.returncode != 0, "the node has started")
+    check("the old files are back" in (said := recover(nodes, 3, "no-such-backup", "--yes", status=1)), said)
+    equal({*os.listdir(data)} - {"recovery"}, {*before} - {"recovery"}, f"the files after {step}")
+    nodes.start(3)
+    nodes.daemons.start(3)
+    nodes.wait_healthy()
 
 
 def test_two_survivors(nodes):
@@ -240,6 +246,52 @@ def test_former_member():
     wait_for(lambda: nodes.quorate("status", check=False).returncode == 0, 30, "the cluster is healthy")
 
 
+def test_survivors_repeat():
+  """Survivors refuse different options, and a repeat gives one cluster although one had finished and the other has taken records since"""
+  with tap.small_cluster(SETTINGS, logs=("demo", "solo:replicas=2")) as nodes:
+    nodes.start()
+    append(nodes, "demo", "early")
+    append(nodes, "solo", "early")
+    nodes.stop()
+    words = ("--survivors", "1,2", "--yes")
+    for said in recover_together(nodes, {1: words, 2: (*words, "--cut=none")}, status=1):
+      check("other options" in said, said)
+    shutil.copytree(nodes.data(2), nodes.data(2) + ".old")
+    recover_together(nodes, {1: words, 2: words})
+    shutil.rmtree(nodes.data(2))  # As if node 2's command had been killed after the exchange.
+    os.rename(nodes.data(2) + ".old", nodes.data(2))
+    nodes.start(2)
+    append(nodes, "solo", "late")
+    nodes.stop()
+    for _ in range(2):
+      recover_together(nodes, {1: words, 2: words})
+    nodes.start(1, 2)
+    append(nodes, "demo", "recovered")
+    equal((read(nodes, "demo"), read(nodes, "solo")), (["early", "recovered"], ["early", "late"]), "the logs")
+
+
+def test_losses_come_first():
+  """The command names the losses before it asks, as its dry run does, and changes nothing if the operator declines"""
+  with tap.small_cluster() as nodes:
+    nodes.start()
+    append(nodes, "demo", "early")
+    nodes.wait_converged()
+    nodes.quorate("backup", nodes.data(1), "-o", file := f"{nodes.directory}/early.backup")
+    nodes.stop()
+    before = sorted(os.listdir(nodes.data(1)))
+    for options, loss in (((file,), "will be given out again"), (("--survivors", "1"), "what only 2 3 had"),
+                          (("--survivors", "2"), "only it has are lost")):
+      check(re.search(loss, said := recover(nodes, 1, *options, "--dry-run")), said)
+      keyboard, terminal = os.openpty()
+      os.write(keyboard, b"n\n")
+      done = nodes.quorate("recover", "--node", "1", *options, check=False, stdin=terminal, stderr=terminal)
+      check(done.returncode == 1 and b"Accept these losses" in os.read(keyboard, 65536), f"no question for {options}")
+      check(re.search(loss, done.stdout.decode()), done.stdout.decode())
+      os.close(keyboard)
+      os.close(terminal)
+      equal(sorted(os.listdir(nodes.data(1))), before, "the files")
+
+
 def test_founded_again():
   """A machine of an earlier cluster with the same name and addresses does not disturb a new one"""
   with tap.small_cluster() as nodes:
@@ -267,4 +319,4 @@ def test_founded_again():
 
 if __name__ == "__main__":
   tap.run([test_trial, test_everything_lost, test_interrupted, test_two_survivors, test_old_machine, test_partial_backup, test_sole_survivor,
-           test_former_member, test_founded_again], production)
+           test_former_member, test_survivors_repeat, test_losses_come_first, test_founded_again], production)

@@ -1,9 +1,11 @@
 /*
- * Each survivor listens at the port of its stopped control daemon. It sends whoever connects a
- * header and its backup, and gets the receiver's number once the copy is durable. The cluster's key
- * encrypts and authenticates a backup, if there is a key; the restore verifies it in any case.
+ * Each survivor listens at the port of its stopped control daemon, and sends whoever connects an
+ * offer. A peer that lacks the backup sends a request, receives the backup, and confirms its copy
+ * with one byte. The cluster's key encrypts and authenticates a backup, if there is a key; the
+ * restore verifies it in any case.
  *
- * The folder has a file for each finished transfer, so an interrupted exchange continues.
+ * Backups and receipts count only for the run of the command that sent them, because a node may
+ * have accepted records between two runs. So nothing of an interrupted exchange is used again.
  */
 #include "control/cli/recover/exchange.h"
 #include "control/cli/terminal/progress.h"
@@ -14,7 +16,10 @@
 #include "control/shared/base/units.h"
 
 #include "consensus/base/address.h"
+#include "consensus/base/assert.h"
+#include "consensus/base/crc.h"
 #include "dataplane/config/hosts.h"
+#include "dataplane/keys/keys.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -27,15 +32,33 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define MAGIC "QRX1\r\n\r\n"
+#define MAGIC "QRX2\r\n\r\n"
 #define CONNECT_S 2
 #define STALL_S 120 /* includes the receiver's sync */
+#define SILENCE_NS (60 * QR_SECOND)
+#define MISMATCH_NS (3 * QR_SECOND) /* so that the peer notices the mismatch too */
 #define PAUSE_US 200000
 #define PIECE_BYTES (1u << 20)
 
-struct header {
+/* Numbers are little-endian. */
+struct offer {
 	char magic[sizeof(MAGIC) - 1];
-	uint64_t size_bytes; /* little-endian */
+	uint64_t run;
+	uint64_t options;    /* a checksum of their text */
+	uint64_t size_bytes; /* 0: the backup is still being written */
+};
+
+struct request {
+	uint64_t node;
+	uint64_t run;
+};
+
+struct peer {
+	qr_node node;
+	uint64_t run;	      /* whose backup the folder has; 0: none */
+	qr_ns heard_ns;	      /* when it last answered, or when the wait began */
+	qr_ns mismatch_ns;    /* since when it offers other options; 0: it does not */
+	const char *reported; /* the latest reason for waiting that was printed */
 };
 
 char *ctl_exchange_path(const struct ctl_exchange *exchange, qr_node node)
@@ -43,18 +66,15 @@ char *ctl_exchange_path(const struct ctl_exchange *exchange, qr_node node)
 	return ctl_heap_print("%s/survivor-%u", exchange->folder, node);
 }
 
-static char *receipt_path(const struct ctl_exchange *exchange, qr_node node)
+static char *receipt_path(const struct ctl_exchange *exchange, uint64_t node, uint64_t run)
 {
-	return ctl_heap_print("%s/sent-to-%u", exchange->folder, node);
+	return ctl_heap_print("%s/sent-to-%llu-%llx", exchange->folder, (unsigned long long)node,
+			      (unsigned long long)run);
 }
 
-/** Frees the path. */
-static bool exists(char *path)
+static uint64_t sum_options(const struct ctl_exchange *exchange)
 {
-	bool is_there = access(path, F_OK) == 0;
-
-	free(path);
-	return is_there;
+	return qr_crc64(0, exchange->options, strlen(exchange->options));
 }
 
 static struct ctl_address address_of(const struct ctl_exchange *exchange, qr_node node)
@@ -100,59 +120,89 @@ static int open_socket(const struct ctl_exchange *exchange, qr_node node)
 
 /* ---- sending ---- */
 
-static void send_backup(const struct ctl_exchange *exchange, int peer, int file)
+/** Runs in a process of its own, so that a long transfer does not silence the node. */
+static _Noreturn void answer(const struct ctl_exchange *exchange, int peer)
 {
-	struct header header = {MAGIC, 0};
+	struct offer offer = {MAGIC, htole64(exchange->run), htole64(sum_options(exchange)), 0};
+	int file = open(ctl_exchange_path(exchange, exchange->own), O_RDONLY | O_CLOEXEC);
 	struct stat status = {0};
-	qr_node receiver = 0;
+	struct request request;
 	off_t at = 0;
-	char *path;
 
 	(void)fstat(file, &status);
-	header.size_bytes = htole64((uint64_t)status.st_size);
+	offer.size_bytes = htole64((uint64_t)status.st_size);
+	if (write(peer, &offer, sizeof(offer)) != sizeof(offer) ||
+	    recv(peer, &request, sizeof(request), MSG_WAITALL) != sizeof(request))
+		_exit(EXIT_SUCCESS);
 	set_timeouts(peer, STALL_S);
-	if (write(peer, &header, sizeof(header)) != sizeof(header))
-		return;
 	while (at < status.st_size && sendfile(peer, file, &at, PIECE_BYTES) > 0)
 		continue;
-	if (read(peer, &receiver, sizeof(receiver)) != sizeof(receiver) || receiver > QR_NODE_MAX)
-		return;
-	path = receipt_path(exchange, receiver);
-	(void)mkdir(path, 0700);
-	free(path);
+	if (at != 0 && at == status.st_size && read(peer, &(char){0}, 1) == 1)
+		(void)mkdir(receipt_path(exchange, le64toh(request.node), le64toh(request.run)),
+			    0700);
+	_exit(EXIT_SUCCESS);
 }
 
 /** Runs in a child, until its parent ends it. */
-static _Noreturn void serve(const struct ctl_exchange *exchange, int listener, int file)
+static _Noreturn void serve(const struct ctl_exchange *exchange, int listener)
 {
 	(void)signal(SIGPIPE, SIG_IGN);
+	(void)signal(SIGCHLD, SIG_IGN);
 	for (;;) {
 		int peer = accept(listener, NULL, NULL);
 
-		if (peer >= 0) {
-			send_backup(exchange, peer, file);
-			(void)close(peer);
+		if (peer < 0)
+			continue;
+		if (ctl_programs_fork(SIGKILL) == 0) {
+			(void)close(listener);
+			answer(exchange, peer);
 		}
+		(void)close(peer);
 	}
+}
+
+bool ctl_exchange_open(struct ctl_exchange *exchange)
+{
+	int listener;
+
+	exchange->server = -1;
+	if (exchange->survivors == qr_nodes_of(exchange->own))
+		return true;
+	dp_keys_random(&exchange->run, sizeof(exchange->run));
+	exchange->run |= 1;
+	listener = open_socket(exchange, exchange->own);
+	if (listener >= 0)
+		exchange->server = ctl_programs_fork(SIGKILL);
+	if (exchange->server == 0)
+		serve(exchange, listener);
+	if (exchange->server < 0) {
+		ctl_complain("cannot listen at the port of this node's control daemon: %s",
+			     strerrordesc_np(errno));
+	}
+	if (listener >= 0)
+		(void)close(listener);
+	return exchange->server > 0;
+}
+
+void ctl_exchange_close(struct ctl_exchange *exchange)
+{
+	if (exchange->server > 0 && kill(exchange->server, SIGKILL) == 0)
+		(void)waitpid(exchange->server, NULL, 0);
+	exchange->server = -1;
 }
 
 /* ---- receiving ---- */
 
 /** Errors: QR_AGAIN  the connection has failed; QR_IO  the file has, and errno says why. */
-static enum qr_error receive_backup(int peer, int file)
+static enum qr_error receive_backup(int peer, int file, uint64_t size_bytes)
 {
 	static uint8_t piece[PIECE_BYTES];
 	struct ctl_progress progress;
 	enum qr_error error = QR_OK;
-	struct header header;
 	uint64_t done = 0;
 
-	if (recv(peer, &header, sizeof(header), MSG_WAITALL) != sizeof(header) ||
-	    memcmp(header.magic, MAGIC, sizeof(header.magic)) != 0)
-		return QR_AGAIN;
 	set_timeouts(peer, STALL_S);
-	ctl_progress_init(&progress, stderr, "received", le64toh(header.size_bytes),
-			  ctl_clock_now());
+	ctl_progress_init(&progress, stderr, "received", size_bytes, ctl_clock_now());
 	progress.noun = "MiB";
 	while (error == QR_OK && done < progress.total_bytes) {
 		ssize_t got = read(peer, piece, sizeof(piece));
@@ -167,95 +217,115 @@ static enum qr_error receive_backup(int peer, int file)
 	return error == QR_OK && fsync(file) != 0 ? QR_IO : error;
 }
 
-/** Try once. Returns false after a failure that waiting does not mend. */
-static bool fetch(const struct ctl_exchange *exchange, qr_node node)
+/** Errors: as receive_backup, but the cause of QR_IO has been printed. */
+static enum qr_error fetch(const struct ctl_exchange *exchange, struct peer *peer, int connection,
+			   const struct offer *offer)
 {
-	int peer = open_socket(exchange, node);
-	enum qr_error error = QR_AGAIN;
-	char *path = ctl_exchange_path(exchange, node);
-	char *part = ctl_heap_print("%s.part", path);
+	const struct request request = {htole64(exchange->own), htole64(exchange->run)};
+	char *path = ctl_exchange_path(exchange, peer->node);
+	int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	enum qr_error error = file >= 0 ? QR_AGAIN : QR_IO;
 
-	if (peer >= 0) {
-		int file = open(part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-
-		error = file >= 0 ? receive_backup(peer, file) : QR_IO;
-		if (error == QR_OK &&
-		    send(peer, &exchange->own, sizeof(exchange->own), MSG_NOSIGNAL) > 0 &&
-		    rename(part, path) != 0)
-			error = QR_IO;
-		if (error == QR_IO)
-			ctl_complain("%s: %s", part, strerrordesc_np(errno));
-		if (file >= 0)
-			(void)close(file);
-		(void)close(peer);
-	}
-	free(part);
+	if (file >= 0 && send(connection, &request, sizeof(request), MSG_NOSIGNAL) > 0)
+		error = receive_backup(connection, file, le64toh(offer->size_bytes));
+	if (error == QR_IO)
+		ctl_complain("%s: %s", path, strerrordesc_np(errno));
+	if (error == QR_OK && send(connection, "", 1, MSG_NOSIGNAL) != 1)
+		error = QR_AGAIN;
+	if (error == QR_OK)
+		peer->run = le64toh(offer->run);
+	if (file >= 0)
+		(void)close(file);
 	free(path);
+	return error;
+}
+
+/** Read the peer's offer, and fetch its backup if that is new. Returns false if the disk fails. */
+static bool poll_peer(const struct ctl_exchange *exchange, struct peer *peer)
+{
+	int connection = open_socket(exchange, peer->node);
+	enum qr_error error = QR_OK;
+	struct offer offer;
+
+	if (connection < 0)
+		return true;
+	if (recv(connection, &offer, sizeof(offer), MSG_WAITALL) != sizeof(offer) ||
+	    memcmp(offer.magic, MAGIC, sizeof(offer.magic)) != 0) {
+		error = QR_AGAIN;
+	} else if (le64toh(offer.options) != sum_options(exchange)) {
+		peer->mismatch_ns = peer->mismatch_ns != 0 ? peer->mismatch_ns : ctl_clock_now();
+	} else {
+		peer->mismatch_ns = 0;
+		peer->run = le64toh(offer.run) == peer->run ? peer->run : 0;
+		if (peer->run == 0 && offer.size_bytes != 0)
+			error = fetch(exchange, peer, connection, &offer);
+	}
+	if (error == QR_OK)
+		peer->heard_ns = ctl_clock_now();
+	(void)close(connection);
 	return error != QR_IO;
 }
 
-/** Fetch what is missing. Returns a survivor that is still awaited, 0 if none is, or -1. */
-static int take_turn(const struct ctl_exchange *exchange)
+/** True if one run of the peer's command has both sent its backup and received this node's. */
+static bool is_exchanged(const struct ctl_exchange *exchange, const struct peer *peer)
 {
-	int awaited = 0;
+	char *receipt = receipt_path(exchange, peer->node, peer->run);
+	bool is_done = peer->run != 0 && access(receipt, F_OK) == 0;
 
-	for (qr_nodes left = exchange->survivors & ~qr_nodes_of(exchange->own); left != 0;) {
-		qr_node node = qr_nodes_take(&left);
-
-		if (!exists(ctl_exchange_path(exchange, node)) && !fetch(exchange, node))
-			return -1;
-		if (!exists(ctl_exchange_path(exchange, node)) ||
-		    !exists(receipt_path(exchange, node)))
-			awaited = node;
-	}
-	return awaited;
+	free(receipt);
+	return is_done;
 }
 
-static bool wait_for_all(const struct ctl_exchange *exchange)
+/** Print why the peer is awaited. Returns false if the command gives up on it. */
+static bool may_wait(const struct ctl_exchange *exchange, struct peer *peer, bool has_answered)
 {
-	int awaited;
+	const struct ctl_address at = address_of(exchange, peer->node);
+	const char *reason = has_answered ? "it is at work" : "run the same command there";
 
-	for (int told = 0; (awaited = take_turn(exchange)) > 0; told = awaited) {
-		const struct ctl_address at = address_of(exchange, (qr_node)awaited);
-
-		if (awaited != told) {
-			ctl_complain(
-				"waiting for node %d at TCP port %s: run the same command there",
-				awaited, ctl_units_address(at.ip, at.port).text);
-		}
-		(void)usleep(PAUSE_US);
+	if (peer->mismatch_ns != 0 && ctl_clock_now() - peer->mismatch_ns > MISMATCH_NS) {
+		ctl_complain("node %u was given other options than '%s': repeat the command with "
+			     "the same ones on all survivors",
+			     peer->node, exchange->options);
+		return false;
 	}
-	return awaited == 0;
+	if (ctl_clock_now() - peer->heard_ns > SILENCE_NS) {
+		ctl_complain("node %u does not answer at TCP port %s, so this node is unchanged. "
+			     "Stop all survivors, and run the command on all of them at the same "
+			     "time, even where it has finished",
+			     peer->node, ctl_units_address(at.ip, at.port).text);
+		return false;
+	}
+	if (reason != peer->reported && peer->mismatch_ns == 0) {
+		ctl_complain("waiting for node %u at TCP port %s: %s", peer->node,
+			     ctl_units_address(at.ip, at.port).text, reason);
+		peer->reported = reason;
+	}
+	return true;
 }
 
 bool ctl_exchange_run(const struct ctl_exchange *exchange)
 {
-	char *path;
-	pid_t server = -1;
-	bool is_done;
-	int listener;
-	int file;
+	struct peer peers[QR_VOTERS_MAX];
+	uint32_t count = 0;
 
-	if (exchange->survivors == qr_nodes_of(exchange->own))
-		return true;
-	path = ctl_exchange_path(exchange, exchange->own);
-	file = open(path, O_RDONLY | O_CLOEXEC);
-	listener = file >= 0 ? open_socket(exchange, exchange->own) : -1;
-	if (listener >= 0)
-		server = ctl_programs_fork(SIGKILL);
-	if (server == 0)
-		serve(exchange, listener, file);
-	if (server < 0) {
-		ctl_complain("%s cannot be offered at the port of this node's control daemon: %s",
-			     path, strerrordesc_np(errno));
+	QR_ASSERT(qr_nodes_count(exchange->survivors) <= QR_VOTERS_MAX);
+	for (qr_nodes left = exchange->survivors & ~qr_nodes_of(exchange->own); left != 0;)
+		peers[count++] = (struct peer){qr_nodes_take(&left), .heard_ns = ctl_clock_now()};
+	for (;; (void)usleep(PAUSE_US)) {
+		uint32_t done = 0;
+
+		for (struct peer *peer = peers; peer != peers + count; peer++)
+			done += is_exchanged(exchange, peer);
+		if (done == count)
+			return true;
+		/* A peer that is done is polled too, because its command may have begun again. */
+		for (struct peer *peer = peers; peer != peers + count; peer++) {
+			qr_ns heard_ns = peer->heard_ns;
+
+			if (!poll_peer(exchange, peer) ||
+			    (!is_exchanged(exchange, peer) &&
+			     !may_wait(exchange, peer, peer->heard_ns != heard_ns)))
+				return false;
+		}
 	}
-	is_done = server > 0 && wait_for_all(exchange);
-	if (server > 0 && kill(server, SIGKILL) == 0)
-		(void)waitpid(server, NULL, 0);
-	if (listener >= 0)
-		(void)close(listener);
-	if (file >= 0)
-		(void)close(file);
-	free(path);
-	return is_done;
 }

@@ -4,11 +4,14 @@
  * CLEARED.
  *
  * The node's identity leaves first and arrives last, and BARRIER looks like a group meanwhile. So
- * after a crash the node either has a whole directory, or refuses to start.
+ * after a crash the node either has a whole directory, or refuses to start. The next command
+ * takes the same steps backwards, so it finds the old files whatever it is asked to do.
  */
 #include "control/cli/recover/place.h"
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
+
+#include "consensus/base/assert.h"
 #include "dataplane/config/tree.h"
 #include "storage/io/owner.h"
 
@@ -20,6 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -32,6 +36,10 @@
 #define BARRIER "group-unfinished"
 #define IDENTITY "node"
 #define STARTS "starts"
+#define CONTINUES WORK "/start-continues" /* the next command may continue the restore */
+#define STATES "control"
+/* What a recovery itself puts beside the old files. */
+#define ADDED "@(" FRESH "|" STATES "|start-*|survivor-*|sent-to-*)"
 #define LOCK_PATIENCE_MS 5000
 /* A node that has joined keeps its configuration and its keys in its data directory. */
 #define STAYING                                                                                    \
@@ -94,6 +102,8 @@ static bool has_groups(int folder)
 	return count > 0;
 }
 
+static bool undo(const struct ctl_place *place);
+
 bool ctl_place_open(struct ctl_place *place, const struct dp_node_config *node)
 {
 	*place = (struct ctl_place){.data = node->data,
@@ -105,15 +115,18 @@ bool ctl_place_open(struct ctl_place *place, const struct dp_node_config *node)
 		place->fd = open(node->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (place->fd < 0)
 		return fail(place, "");
+	if (!lock(node->data, "", O_CREAT, &place->locks[0]) ||
+	    !lock(node->data, "-control", 0, &place->locks[1])) {
+		ctl_complain("node %u or its control daemon still runs: stop both, as with "
+			     "'systemctl stop quorated@%u quorate-controld@%u quorate-kafka@%u'",
+			     node->node, node->node, node->node, node->node);
+		return false;
+	}
+	if (!lock_folder(place) || !undo(place))
+		return false;
 	place->has_logs = has_groups(place->fd);
 	/* A dry run or a failure must not leave a new directory or lock that only root can open. */
-	if (lock(node->data, "", O_CREAT, &place->locks[0]) &&
-	    lock(node->data, "-control", 0, &place->locks[1]))
-		return lock_folder(place) && (place->has_logs || give_away(place, "lock"));
-	ctl_complain("node %u or its control daemon still runs: stop both, as with 'systemctl stop "
-		     "quorated@%u quorate-controld@%u quorate-kafka@%u'",
-		     node->node, node->node, node->node, node->node);
-	return false;
+	return place->has_logs || give_away(place, "lock");
 }
 
 void ctl_place_close(struct ctl_place *place)
@@ -146,7 +159,7 @@ static char *name_start(const struct ctl_place *place, const char *folder)
 
 /* ---- replacing ---- */
 
-bool ctl_place_is_half_replaced(const struct ctl_place *place)
+static bool is_half_replaced(const struct ctl_place *place)
 {
 	char *start = name_start(place, READY);
 	bool is_ready = exists(place, start); /* and the node has not run since */
@@ -158,7 +171,8 @@ bool ctl_place_is_half_replaced(const struct ctl_place *place)
 
 static int is_moved(const struct dirent *file)
 {
-	return fnmatch(STAYING, file->d_name, FNM_EXTMATCH) != 0;
+	return fnmatch(STAYING, file->d_name, FNM_EXTMATCH) != 0 &&
+	       fnmatch(ADDED, file->d_name, FNM_EXTMATCH) != 0;
 }
 
 static bool move_one(int from, int to, const char *name)
@@ -242,7 +256,7 @@ static bool finish(struct ctl_place *place)
 static void forget_states(const struct ctl_place *place)
 {
 	char *folder = ctl_heap_print("%s-control", place->data);
-	char *aside = ctl_heap_print("%s/" READY "/control", place->data);
+	char *aside = ctl_heap_print("%s/" READY "/" STATES, place->data);
 
 	if (rename(folder, aside) != 0) { /* It may lie on another file system. */
 		free(aside);
@@ -253,23 +267,46 @@ static void forget_states(const struct ctl_place *place)
 	free(folder);
 }
 
-bool ctl_place_replace(struct ctl_place *place)
+static bool raise_barrier(const struct ctl_place *place)
 {
-	if (!ctl_place_is_half_replaced(place) &&
-	    !(give_away(place, WORK "/" FRESH) && give_away(place, "lock") &&
-	      end_step(place, WORK, READY)))
-		return false;
-	if (exists(place, READY)) {
-		if (mkdirat(place->fd, BARRIER, 0750) != 0 && errno != EEXIST)
-			return fail(place, BARRIER);
-		forget_states(place);
-		if (!move_folder(place, READY, true) || !end_step(place, READY, CLEARED))
-			return false;
-	}
-	return move_folder(place, CLEARED "/" FRESH, false) && finish(place);
+	return mkdirat(place->fd, BARRIER, 0750) == 0 || errno == EEXIST || fail(place, BARRIER);
 }
 
-bool ctl_place_begin(struct ctl_place *place)
+bool ctl_place_replace(struct ctl_place *place)
+{
+	QR_ASSERT(!is_half_replaced(place));
+	if (!give_away(place, WORK "/" FRESH) || !give_away(place, "lock") ||
+	    !end_step(place, WORK, READY) || !raise_barrier(place))
+		return false;
+	forget_states(place);
+	return move_folder(place, READY, true) && end_step(place, READY, CLEARED) &&
+	       move_folder(place, CLEARED "/" FRESH, false) && finish(place);
+}
+
+static bool undo(const struct ctl_place *place)
+{
+	char *states;
+
+	if (!is_half_replaced(place))
+		return true;
+	if (exists(place, CLEARED)) {
+		(void)mkdirat(place->fd, CLEARED "/" FRESH, 0750);
+		if (!raise_barrier(place) || !move_folder(place, CLEARED "/" FRESH, true) ||
+		    !end_step(place, CLEARED, READY))
+			return false;
+	}
+	states = ctl_heap_print("%s-control", place->data);
+	(void)renameat(place->fd, READY "/" STATES, AT_FDCWD, states);
+	free(states);
+	if (!move_folder(place, READY, false))
+		return false;
+	(void)unlinkat(place->fd, BARRIER, AT_REMOVEDIR);
+	ctl_complain("an earlier recovery was interrupted: the old files are back in %s",
+		     place->data);
+	return end_step(place, READY, WORK);
+}
+
+bool ctl_place_begin(struct ctl_place *place, bool continues)
 {
 	char *start;
 	bool is_ready;
@@ -279,22 +316,71 @@ bool ctl_place_begin(struct ctl_place *place)
 	    (exists(place, CLEARED) && !finish(place)))
 		return false;
 	start = name_start(place, WORK);
-	is_ready = exists(place, start);
+	/* A finished restore may be that of another command. */
+	is_ready = continues && exists(place, start) && exists(place, CONTINUES) &&
+		   exists(place, WORK "/" FRESH "/" BARRIER) &&
+		   !exists(place, WORK "/" FRESH "/" IDENTITY);
 	if (!is_ready) {
 		(void)dp_config_remove_tree(place->work);
-		is_ready =
-			mkdirat(place->fd, WORK, 0700) == 0 && mkdirat(place->fd, start, 0700) == 0;
+		is_ready = mkdirat(place->fd, WORK, 0700) == 0 &&
+			   mkdirat(place->fd, start, 0700) == 0 &&
+			   (!continues || mkdirat(place->fd, CONTINUES, 0700) == 0);
 	}
 	free(start);
-	/* A restore continues only an unfinished directory, and a finished one may be another's. */
-	if (exists(place, WORK "/" FRESH "/" IDENTITY))
-		(void)dp_config_remove_tree(place->fresh);
 	return is_ready || fail(place, WORK);
 }
 
-bool ctl_place_is_recovered(const struct ctl_place *place)
+static bool has(const char *folder, const char *name)
 {
-	return exists(place, "restored") && !exists(place, STARTS);
+	char *path = ctl_heap_print("%s/%s", folder, name);
+	bool is_there = access(path, F_OK) == 0;
+
+	free(path);
+	return is_there;
+}
+
+static int is_aside(const struct dirent *file)
+{
+	return strncmp(file->d_name, ASIDE, strlen(ASIDE)) == 0;
+}
+
+char *ctl_place_find_own(const struct ctl_place *place, qr_node node)
+{
+	struct dirent **files = NULL;
+	int count = scandirat(place->fd, ".", &files, is_aside, alphasort);
+	char *backup = ctl_heap_print("survivor-%u", node);
+	char *own = ctl_heap_print("%s", place->data);
+	bool goes_back = true;
+
+	while (count-- > 0) { /* the newest first */
+		char *aside = ctl_heap_print("%s/%s", place->data, files[count]->d_name);
+
+		goes_back = goes_back && has(own, "restored") && !has(own, STARTS) &&
+			    has(aside, backup) && has(aside, IDENTITY);
+		free(goes_back ? own : aside);
+		own = goes_back ? aside : own;
+		free(files[count]);
+	}
+	free(files);
+	free(backup);
+	return own;
+}
+
+/** A copy, because the node may overwrite the file in place. */
+static bool keep(const struct ctl_place *place, const char *name, const char *copy)
+{
+	int from = openat(place->fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	bool is_done = from < 0 && errno == ENOENT;
+	int to = from < 0 ? -1
+			  : openat(place->fd, copy, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0640);
+
+	if (to >= 0) {
+		is_done = sendfile(to, from, NULL, INT32_MAX) >= 0 && fsync(to) == 0;
+		(void)close(to);
+	}
+	if (from >= 0)
+		(void)close(from);
+	return is_done || fail(place, copy);
 }
 
 bool ctl_place_declare_lost(const struct ctl_place *place)
@@ -303,7 +389,11 @@ bool ctl_place_declare_lost(const struct ctl_place *place)
 
 	(void)mkdirat(place->fd, WORK "/" FRESH, 0750);
 	fd = openat(place->fd, WORK "/" FRESH "/lost-data", O_WRONLY | O_CREAT | O_CLOEXEC, 0640);
-	return (fd >= 0 && close(fd) == 0) || fail(place, WORK);
+	if (fd < 0 || close(fd) != 0)
+		return fail(place, WORK);
+	/* Without the security mode, the node would start open. */
+	return keep(place, "policy", WORK "/" FRESH "/policy") &&
+	       keep(place, "policy-2", WORK "/" FRESH "/policy-2");
 }
 
 void ctl_place_abandon(const struct ctl_place *place)

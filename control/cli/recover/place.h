@@ -17,18 +17,22 @@ struct ctl_place {
 	bool has_logs;
 };
 
-/** Call ctl_place_close in either case. Returns false if the node or its daemon runs. */
+/**
+ * Lock the directory, and undo a replacement that was interrupted. Call ctl_place_close in either
+ * case. Returns false if the node or its daemon runs.
+ */
 bool ctl_place_open(struct ctl_place *place, const struct dp_node_config *node);
 void ctl_place_close(struct ctl_place *place);
-/** True if a command was interrupted in ctl_place_replace, which must then be called again. */
-bool ctl_place_is_half_replaced(const struct ctl_place *place);
-/** Prepare `work`. It keeps an earlier command's files unless the node has run since. */
-bool ctl_place_begin(struct ctl_place *place);
+/** Prepare `work`. With `continues`, it keeps an unfinished restore unless the node has run since. */
+bool ctl_place_begin(struct ctl_place *place, bool continues);
 /** Make `fresh` an empty directory whose node founds no log, as with --lost-data. */
 bool ctl_place_declare_lost(const struct ctl_place *place);
 void ctl_place_abandon(const struct ctl_place *place);
-/** True if the directory was restored, and its node has not run since. */
-bool ctl_place_is_recovered(const struct ctl_place *place);
+/**
+ * The directory that has a survivor's own records; to free(). If the node has not run since an
+ * earlier exchange, that is the folder of its old files.
+ */
+char *ctl_place_find_own(const struct ctl_place *place, qr_node node);
 /** Move the old contents aside, and those of `fresh` in. */
 bool ctl_place_replace(struct ctl_place *place);
 

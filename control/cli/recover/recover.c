@@ -1,7 +1,7 @@
 /*
  * `quorate recover`: all that one machine needs after a disaster. quorate-log restores into a work
- * folder, whose contents then replace the node's (place.c). The same command continues after an
- * interruption.
+ * folder, whose contents then replace the node's (place.c). It prints what would be lost before
+ * the operator confirms, and nothing changes until then.
  */
 #include "control/cli/command.h"
 #include "control/cli/recover/exchange.h"
@@ -49,7 +49,8 @@ static const char doc[] =
 	"lost majority. Run the same command on each machine, and then start the services in any "
 	"order.\v"
 	"The node and its control daemon must be stopped. Their old files are moved aside, and "
-	"nothing is deleted. If the command is interrupted, repeat it. Nodes that were recovered "
+	"nothing is deleted. The command prints what would be lost before it asks. If it is "
+	"interrupted, repeat it; with --survivors, on all survivors. Nodes that were recovered "
 	"from different data lock each other out, and 'quorate status' says so.\n\n"
 	"The command finds a bucket's credentials as the control daemon does.\n\n"
 	"Examples:\n"
@@ -197,45 +198,68 @@ static bool are_others_silent(const struct recovery *recovery)
 	return true;
 }
 
-static bool back_up(struct recovery *recovery, const struct ctl_exchange *exchange)
+static bool back_up(struct recovery *recovery, const struct ctl_exchange *exchange, const char *own)
 {
 	char *path = ctl_exchange_path(exchange, exchange->own);
-	bool is_done = access(path, F_OK) == 0;
 
-	if (!is_done) {
-		begin_command(recovery, "backup");
-		add_flag(recovery, "majority-lost", true);
-		add_flag(recovery, "local-only", true); /* The cluster keeps its archive. */
-		add_flag(recovery, "up-to-damage", recovery->choices->accepts_damage);
-		add_option(recovery, "archive-key", cluster_key(recovery));
-		add_option(recovery, "output", path);
-		add(recovery, "--");
-		add(recovery, "%s", recovery->place.data);
-		is_done = run_command(recovery);
-	}
+	begin_command(recovery, "backup");
+	add_flag(recovery, "majority-lost", true);
+	add_flag(recovery, "local-only", true); /* The cluster keeps its archive. */
+	add_flag(recovery, "up-to-damage", recovery->choices->accepts_damage);
+	add_option(recovery, "archive-key", cluster_key(recovery));
+	add_option(recovery, "output", path);
+	add(recovery, "--");
+	add(recovery, "%s", own);
 	free(path);
-	return is_done;
+	return run_command(recovery);
+}
+
+/** The options without which the survivors would end differently; to free(). */
+static char *print_shared_options(const struct recovery *recovery)
+{
+	const struct own_arguments *choices = recovery->choices;
+
+	return ctl_heap_print("--survivors %s%s%s%s%s", ctl_units_nodes(choices->survivors).text,
+			      choices->cut != NULL ? " --cut=" : "",
+			      choices->cut != NULL ? choices->cut : "",
+			      choices->is_incomplete ? " --incomplete" : "",
+			      recovery->arguments->dry_run ? " --dry-run" : "");
 }
 
 /** Even a dry run restores, because only that shows what each log loses. */
 static bool restore_survivors(struct recovery *recovery)
 {
-	const struct ctl_exchange exchange = {recovery->target->config, recovery->node->node,
-					      recovery->choices->survivors, recovery->place.work};
+	char *own = ctl_place_find_own(&recovery->place, recovery->node->node);
+	char *options = print_shared_options(recovery);
+	struct ctl_exchange exchange = {recovery->target->config, recovery->node->node,
+					recovery->choices->survivors, recovery->place.work,
+					.options = options};
+	bool is_done;
 
-	if (!back_up(recovery, &exchange) || !ctl_exchange_run(&exchange))
-		return false;
-	begin_restore(recovery, false);
-	add_option(recovery, "archive-key", cluster_key(recovery));
-	add_option(recovery, "members", ctl_units_nodes(exchange.survivors).text);
-	add_option(recovery, "survivor", recovery->place.data);
-	add(recovery, "--");
-	for (qr_nodes left = exchange.survivors; left != 0;) {
-		recovery->words[recovery->word_count++] =
-			ctl_exchange_path(&exchange, qr_nodes_take(&left));
+	if (strcmp(own, recovery->place.data) != 0) {
+		ctl_complain("node %u is recovered already. If all survivors are, interrupt this "
+			     "command and start them. It now begins again from %s",
+			     exchange.own, own);
 	}
-	add(recovery, "%s", recovery->place.fresh);
-	return run_command(recovery);
+	is_done = ctl_exchange_open(&exchange) && back_up(recovery, &exchange, own) &&
+		  ctl_exchange_run(&exchange);
+	ctl_exchange_close(&exchange);
+	if (is_done) {
+		begin_restore(recovery, false);
+		add_option(recovery, "archive-key", cluster_key(recovery));
+		add_option(recovery, "members", ctl_units_nodes(exchange.survivors).text);
+		add_option(recovery, "survivor", own);
+		add(recovery, "--");
+		for (qr_nodes left = exchange.survivors; left != 0;) {
+			recovery->words[recovery->word_count++] =
+				ctl_exchange_path(&exchange, qr_nodes_take(&left));
+		}
+		add(recovery, "%s", recovery->place.fresh);
+		is_done = run_command(recovery);
+	}
+	free(options);
+	free(own);
+	return is_done;
 }
 
 /* ---- all of it ---- */
@@ -243,6 +267,12 @@ static bool restore_survivors(struct recovery *recovery)
 static bool is_survivor(const struct recovery *recovery)
 {
 	return qr_nodes_has(recovery->choices->survivors, recovery->node->node);
+}
+
+static bool must_ask(const struct recovery *recovery)
+{
+	return recovery->place.has_logs && !recovery->arguments->yes &&
+	       !recovery->arguments->dry_run;
 }
 
 static bool may_begin(const struct recovery *recovery)
@@ -270,65 +300,80 @@ static bool may_begin(const struct recovery *recovery)
 			     place->data, recovery->node->node);
 		return false;
 	}
-	if (is_survivor(recovery) && ctl_place_is_recovered(place)) {
-		ctl_complain("node %u is recovered already: start it", recovery->node->node);
+	if (must_ask(recovery) && !ctl_confirm_can()) {
+		ctl_complain("%s has logs: see with --dry-run what would be lost, and accept that "
+			     "with --yes",
+			     place->data);
 		return false;
 	}
 	return !is_survivor(recovery) || are_others_silent(recovery);
 }
 
-static bool is_confirmed(const struct recovery *recovery)
-{
-	const struct ctl_arguments *arguments = recovery->arguments;
-
-	if (arguments->yes || arguments->dry_run || !recovery->place.has_logs)
-		return true;
-	if (!ctl_confirm_can()) {
-		ctl_complain("%s has logs: use --yes to move them aside", recovery->place.data);
-		return false;
-	}
-	return ctl_confirm(NULL, "%s has logs, which will be moved aside. Continue? [y/N] ",
-			   recovery->place.data);
-}
-
+/** Fill the work folder, as far as the run needs it, and print what would be lost. */
 static bool prepare(struct recovery *recovery)
 {
-	if (!may_begin(recovery) || !is_confirmed(recovery))
+	bool has_source = recovery->choices->survivors == 0;
+	bool is_dry = recovery->arguments->dry_run;
+
+	if ((!is_dry || is_survivor(recovery)) && !ctl_place_begin(&recovery->place, has_source))
 		return false;
-	if ((!recovery->arguments->dry_run || is_survivor(recovery)) &&
-	    !ctl_place_begin(&recovery->place))
-		return false;
-	if (is_survivor(recovery))
-		return restore_survivors(recovery);
-	if (recovery->choices->survivors == 0)
-		return restore(recovery);
-	return recovery->arguments->dry_run || ctl_place_declare_lost(&recovery->place);
+	if (has_source || is_survivor(recovery)) {
+		if (!(has_source ? restore(recovery) : restore_survivors(recovery)))
+			return false;
+		(void)printf(
+			"Offsets and fencing epochs beyond the restored ends will be given out "
+			"again: reset what other systems have stored of them.\n");
+		return true;
+	}
+	(void)printf("Node %u is no survivor, so it starts empty: the records that only it has are "
+		     "lost.\n",
+		     recovery->node->node);
+	return is_dry || ctl_place_declare_lost(&recovery->place);
 }
 
 static void print_next_steps(const struct recovery *recovery)
 {
 	qr_node node = recovery->node->node;
 
-	if (recovery->arguments->dry_run) {
-		if (recovery->choices->survivors != 0 && !is_survivor(recovery))
-			(void)printf("Node %u is no survivor: it would start empty.\n", node);
-		(void)printf("Dry run: node %u is unchanged.\n", node);
-		return;
-	}
 	if (recovery->place.aside != NULL)
 		(void)printf("The old files are in %s.\n", recovery->place.aside);
-	(void)printf("Node %u is %s. Start it now or later:\n"
+	(void)printf("Node %u is %s. Start it %s:\n"
 		     "  systemctl start quorated@%u quorate-controld@%u\n",
 		     node,
 		     recovery->choices->survivors != 0 && !is_survivor(recovery) ? "empty"
 										 : "recovered",
+		     is_survivor(recovery) ? "once the command has finished on all survivors"
+					   : "now or later",
 		     node, node);
-	(void)printf("Offsets and fencing epochs beyond the restored ends will be given out again: "
-		     "reset what other systems have stored of them.\n");
 	if (recovery->choices->survivors != 0) {
 		(void)printf("Once three nodes run, add replicas again: quorate cluster rebalance "
 			     "--replicas 3\n");
 	}
+}
+
+static bool recover(struct recovery *recovery)
+{
+	struct ctl_place *place = &recovery->place;
+	bool is_prepared;
+
+	if (!may_begin(recovery))
+		return false;
+	is_prepared = prepare(recovery);
+	if (is_prepared && !recovery->arguments->dry_run &&
+	    (!must_ask(recovery) ||
+	     ctl_confirm(NULL, "Accept these losses, and move the old files in %s aside? [y/N] ",
+			 place->data))) {
+		if (!ctl_place_replace(place))
+			return false;
+		print_next_steps(recovery);
+		return true;
+	}
+	/* Only an unfinished restore of a source is worth keeping. */
+	if (is_survivor(recovery) || (is_prepared && !recovery->arguments->dry_run))
+		ctl_place_abandon(place);
+	if (is_prepared && recovery->arguments->dry_run)
+		(void)printf("Dry run: node %u is unchanged.\n", recovery->node->node);
+	return is_prepared && recovery->arguments->dry_run;
 }
 
 static const struct dp_node_config *choose_node(const struct dp_config *config, qr_node wanted)
@@ -370,15 +415,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	recovery.node = choose_node(target.config, arguments->node);
 	result = CTL_EXIT_USAGE;
 	if (recovery.node != NULL) {
-		bool is_done =
-			ctl_place_open(&recovery.place, recovery.node) &&
-			(ctl_place_is_half_replaced(&recovery.place) || prepare(&recovery)) &&
-			(arguments->dry_run || ctl_place_replace(&recovery.place));
+		bool is_done = ctl_place_open(&recovery.place, recovery.node) && recover(&recovery);
 
-		if (arguments->dry_run && is_done && is_survivor(&recovery))
-			ctl_place_abandon(&recovery.place); /* The peers' files may not last. */
-		if (is_done)
-			print_next_steps(&recovery);
 		ctl_place_close(&recovery.place);
 		result = is_done ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 	}
