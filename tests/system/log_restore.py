@@ -4,6 +4,7 @@
 import contextlib
 import glob
 import json
+import re
 import subprocess
 import threading
 import time
@@ -43,7 +44,13 @@ def deleted(site):
   said = nodes.quorate("log", "restore", "team.a", "--dry-run").stdout
   check(b"would be restored" in said and b"2 partitions" in said and b"RETENTION" in said and b"INCOMPLETE" not in said, said.decode())
   equal(site.holder().get("/v1/operations?fresh=1")["operations"], [], "the operations after a dry run")
-  check(b"was restored. RETENTION" in nodes.quorate("log", "restore", "team.a").stdout, "the result does not warn")
+  kept = site.holder().ask("post", "/v1/logs/team.a/restore?dry_run=1", {"keep_retention": True}).json
+  equal(kept["settings"]["retention_age_ms"], 7 * 86400000, "the retention that was asked for")
+  said = nodes.quorate("log", "restore", "team.a").stdout.decode()
+  advice = re.search("was restored. RETENTION LIFTED.*'quorate (.*)'", said)
+  check(advice, said)
+  equal(settings(site, "team.a")[0], 0, "the retention after the restore")
+  nodes.quorate(*advice[1].split())
   equal(settings(site, "team.a"), (7 * 86400000, {"owner": "tina"}, 2), "the settings")
   wait_records(nodes, "team.a", LINES + b"unread\n")
   equal(nodes.quorate("read", "team.a", "--consumer-group", "readers").stdout, b"unread\n", "the group's records")

@@ -172,7 +172,7 @@ static void print_instance(const json_t *about, const json_t *figures)
 	ctl_rows_say("check     %s", check[0] != '\0' ? check : "none");
 	if (check[0] != '\0' && remove_after_ms != 0) {
 		printf("removal   once it has been critical for %s\n",
-		       ctl_service_time(remove_after_ms).text);
+		       ctl_units_exact_time(remove_after_ms).text);
 	}
 	json_array_foreach(json_object_get(row, "history"), i, step)
 	{

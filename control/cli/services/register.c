@@ -217,7 +217,7 @@ static void tell_registered(const struct ctl_arguments *arguments, const json_t 
 	    strcmp(result, "unchanged") != 0) {
 		ctl_complain(
 			"it becomes critical in %s: repeat this command before then, or add --keep",
-			ctl_service_time(ttl_ms).text);
+			ctl_units_exact_time(ttl_ms).text);
 	}
 }
 

@@ -111,22 +111,6 @@ json_t *ctl_service_address(const json_t *instance)
 			    (unsigned)ctl_json_number(instance, "port"));
 }
 
-struct ctl_text ctl_service_time(uint64_t time_ms)
-{
-	static const struct {
-		uint64_t ms;
-		const char *name;
-	} units[] = {{3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
-	struct ctl_text text;
-	size_t unit = 0;
-
-	while (unit + 1 < sizeof(units) / sizeof(units[0]) && time_ms % units[unit].ms != 0)
-		unit++;
-	(void)snprintf(text.text, sizeof(text.text), "%llu%s",
-		       (unsigned long long)(time_ms / units[unit].ms), units[unit].name);
-	return text;
-}
-
 /* "ttl 10s", "http /health every 5s", or null; new. */
 static json_t *describe_check(const json_t *instance)
 {
@@ -138,10 +122,10 @@ static json_t *describe_check(const json_t *instance)
 		return json_null();
 	if (strcmp(kind, "ttl") == 0) {
 		return json_sprintf("ttl %s",
-				    ctl_service_time(ctl_json_number(check, "ttl_ms")).text);
+				    ctl_units_exact_time(ctl_json_number(check, "ttl_ms")).text);
 	}
 	return json_sprintf("%s%s%s every %s", kind, path[0] != '\0' ? " " : "", path,
-			    ctl_service_time(ctl_json_number(check, "interval_ms")).text);
+			    ctl_units_exact_time(ctl_json_number(check, "interval_ms")).text);
 }
 
 json_t *ctl_service_row(const json_t *instance)

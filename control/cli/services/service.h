@@ -27,8 +27,6 @@ json_t *ctl_service_names(struct ctl_options *options, const char *service);
 
 /** "10.0.0.7:8080", "[fd00::7]:8080", "https://host:443"; a new text. */
 json_t *ctl_service_address(const json_t *instance);
-/** "10s", "1500ms": exact. */
-struct ctl_text ctl_service_time(uint64_t time_ms);
 /** A new row for a table: the instance, with its address, check and metadata as texts. */
 json_t *ctl_service_row(const json_t *instance);
 

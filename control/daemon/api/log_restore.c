@@ -69,6 +69,10 @@ static bool check_request(const struct ctl_http_call *call, const struct restore
 					"restore the log beside it, under another name (--as)",
 					"log '%s' exists", restore->asked.as);
 	}
+	if (restore->asked.no_retention && restore->asked.keep_retention) {
+		return ctl_http_problem(call->answer, 400, "bad-argument", "choose one of them",
+					"--no-retention contradicts --keep-retention");
+	}
 	if (restore->asked.at_ns / QR_MS > ctl_clock_wall_ms() + 60000) {
 		return ctl_http_problem(call->answer, 400, "bad-argument",
 					"check it, and its time zone", "the time is in the future");
@@ -146,6 +150,47 @@ static void warn(struct restore *restore, json_t *text)
 	ctl_json_append(restore->warnings, text);
 }
 
+/**
+ * Leave out the limits that could delete restored records at once. The records have aged since the
+ * restored time. A log of the configuration file has its present limit of size, which may be lower.
+ */
+static void lift_retention(struct restore *restore)
+{
+	struct qr_log_settings *settings = &restore->past.settings;
+	char *options = ctl_heap_print("%s", "");
+
+	if (settings->retention_age_ms != 0) {
+		ctl_heap_add(&options, " --retention-age %s",
+			     ctl_units_exact_time(settings->retention_age_ms).text);
+		settings->retention_age_ms = 0;
+	}
+	if (settings->retention_bytes != 0 && restore->past.source < CTL_STATE_GROUP_FIRST) {
+		ctl_heap_add(&options, " --retention-bytes %llu",
+			     (unsigned long long)settings->retention_bytes);
+		settings->retention_bytes = 0;
+	}
+	if (options[0] != '\0') {
+		warn(restore,
+		     json_sprintf("RETENTION LIFTED, so that no restored record expires: set it "
+				  "again with 'quorate log alter %s%s'",
+				  restore->asked.as, options));
+	}
+	free(options);
+}
+
+static void warn_of_expiry(struct restore *restore)
+{
+	uint64_t age_ms = restore->past.settings.retention_age_ms;
+	bool is_all = restore->past.time_ns / QR_MS + age_ms <= ctl_clock_wall_ms();
+
+	if (age_ms != 0) {
+		warn(restore,
+		     json_sprintf("RETENTION: %s records older than %s are deleted at once",
+				  is_all ? "ALL RECORDS HAVE EXPIRED;" : "its",
+				  ctl_units_span(age_ms * QR_MS).text));
+	}
+}
+
 /** Adapt the old settings to the request and to the nodes, and warn of what they will do. */
 static void adapt_settings(struct restore *restore)
 {
@@ -153,17 +198,12 @@ static void adapt_settings(struct restore *restore)
 	bool retains = settings->compaction != QR_COMPACTION_ON;
 	unsigned count = qr_nodes_count(restore->nodes);
 
-	if (restore->asked.no_retention)
+	if (restore->asked.no_retention) {
 		settings->retention_age_ms = settings->retention_bytes = 0;
-	if (retains && settings->retention_age_ms != 0) {
-		bool is_all = restore->past.time_ns / QR_MS + settings->retention_age_ms <=
-			      ctl_clock_wall_ms();
-
-		warn(restore,
-		     json_sprintf("RETENTION: %s records older than %s are deleted at once, unless "
-				  "you restore with --no-retention",
-				  is_all ? "ALL RECORDS HAVE EXPIRED;" : "its",
-				  ctl_units_span(settings->retention_age_ms * QR_MS).text));
+	} else if (retains && restore->asked.keep_retention) {
+		warn_of_expiry(restore);
+	} else if (retains) {
+		lift_retention(restore);
 	}
 	if (retains && settings->retention_bytes != 0) {
 		warn(restore,

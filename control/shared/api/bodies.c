@@ -151,8 +151,11 @@ const struct ctl_resource ctl_api_restore = {
 		RESTORE(TEXT, as, .about = "The name of the restored log; default: the old name",
 			CTL_OPTION("as", "NEW")),
 		RESTORE(FLAG, no_retention,
-			.about = "Leave out the limits of age and size that the log had",
+			.about = "Leave out the limit of size too, and not only that of age",
 			CTL_OPTION("no-retention")),
+		RESTORE(FLAG, keep_retention,
+			.about = "Keep all limits, even if they delete restored records at once",
+			CTL_OPTION("keep-retention")),
 		{0}}};
 
 /* Only the verb is read into a struct. The control state checks the other members. */

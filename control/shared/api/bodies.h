@@ -49,6 +49,7 @@ struct ctl_restore_request {
 	uint64_t at_ns;
 	const char *as; /* the new log's name */
 	bool no_retention;
+	bool keep_retention;
 };
 
 struct ctl_archive_request {

@@ -37,6 +37,22 @@ struct ctl_text ctl_units_duration(qr_ns duration)
 	return scale((double)duration, 1000, (const char *[]){"ns", "µs", "ms", "s", NULL});
 }
 
+struct ctl_text ctl_units_exact_time(uint64_t time_ms)
+{
+	static const struct {
+		uint64_t ms;
+		const char *name;
+	} units[] = {{3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
+	struct ctl_text text;
+	size_t unit = 0;
+
+	while (unit + 1 < sizeof(units) / sizeof(units[0]) && time_ms % units[unit].ms != 0)
+		unit++;
+	(void)snprintf(text.text, sizeof(text.text), "%llu%s",
+		       (unsigned long long)(time_ms / units[unit].ms), units[unit].name);
+	return text;
+}
+
 struct ctl_text ctl_units_span(qr_ns duration)
 {
 	unsigned long long seconds = duration / QR_SECOND;

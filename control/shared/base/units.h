@@ -34,6 +34,8 @@ struct ctl_text ctl_units_bytes(double bytes);
 struct ctl_text ctl_units_duration(qr_ns duration);
 /** Long times: "42s", "5m07s", "3h12m", "12d04h". */
 struct ctl_text ctl_units_span(qr_ns duration);
+/** Exact, as options take it: "1500ms", "90s", "168h". */
+struct ctl_text ctl_units_exact_time(uint64_t time_ms);
 /** "expires in 3d04h", "expired 5m07s ago". The times are seconds since 1970. */
 struct ctl_text ctl_units_expiry(uint64_t expiry_s, uint64_t now_s);
 /** "1,234,567". */
