@@ -69,6 +69,27 @@ static void await_empty(struct story *story, qr_node node)
 				       log_of(story)->record_count);
 }
 
+static void a_restore_gives_old_records_their_whole_retention_again(void **state)
+{
+	struct story *story = create(77);
+
+	(void)state;
+	story_begin(story);
+	append(story, 20);
+	story_run(story, KEPT_NS * 2 / 3);
+	for (qr_node node = 1; node <= 3; node++) {
+		struct dp_core *core = story->world.nodes[node].core;
+
+		core->cluster.history.own.origin = 1;
+		core->cluster.history.own.id ^= 1; /* The tag stays the same. */
+		core->cluster.history.own.begun_ns = dp_clock_time(core);
+	}
+	story_run(story, KEPT_NS - 2 * STORY_SECOND);
+	assert_int_equal(dp_group_start(story_group(story, 1)), 0);
+	await_empty(story, 1);
+	story_end(story);
+}
+
 /** Follow the cutoff to the log's end: no record goes early, or more than two seconds late. */
 static void expect_punctual_cutoffs(struct story *story)
 {
@@ -716,6 +737,7 @@ static void retention_bytes_counts_offloaded_records(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_restore_gives_old_records_their_whole_retention_again),
 		cmocka_unit_test(a_resting_log_expires_shrinks_and_then_writes_nothing),
 		cmocka_unit_test(a_snapshot_of_the_last_entry_keeps_its_append_time),
 		cmocka_unit_test(a_restart_reads_no_entries_and_expiry_finds_their_times),

@@ -12,6 +12,9 @@
  * A crash forgets all readings. A starting node delays nothing else, but expires no record by age
  * until it or a peer has followed the agreed time for an hour. So a clock that is set soon after
  * the machines boot does no harm. A node also learns of earlier jumps from its peers.
+ *
+ * Restored data may be older than every limit. So for a week after a restore, ages count from the
+ * restore at the earliest. The history file has its time, so a crash does not end that.
  */
 #include "dataplane/node/cluster/clock.h"
 
@@ -20,6 +23,8 @@
 
 #define READING_VALID_NS (86400 * QR_SECOND)	  /* a silent peer's reading lasts this long */
 #define SETTLED_NS (3600 * QR_SECOND)		  /* longest wait before records expire */
+#define RESTORED_NS (7 * QR_SECOND * 86400)	  /* longest wait after a restore */
+#define SCARCE_PART 20u				  /* of the disk; the status warns at a tenth */
 #define PLAUSIBLE_MIN_NS (1577836800 * QR_SECOND) /* the year 2020 */
 #define PLAUSIBLE_MAX_NS (4102444800 * QR_SECOND) /* the year 2100 */
 
@@ -350,6 +355,23 @@ static bool has_majority(const struct dp_group *group, qr_nodes nodes)
 	return qr_configuration_has_majority(&group->status->configuration, nodes);
 }
 
+/** Make all earlier stamps look at most `since_ns` old. */
+static void count_leap(struct qr_guarded_clock *guarded, qr_ns since_ns)
+{
+	guarded->steady_ns = qr_earlier(guarded->steady_ns, since_ns);
+	guarded->leap_ns = UINT64_MAX;
+}
+
+/** Keeping expired records must not fill the disk, which would stop all logs. */
+static bool spares_restored(const struct dp_core *core, uint64_t now_ns)
+{
+	const struct qr_history *history = &core->cluster.history.own;
+
+	return history->origin != 0 && now_ns >= history->begun_ns &&
+	       now_ns - history->begun_ns < RESTORED_NS &&
+	       core->disk_free_bytes >= core->disk_total_bytes / SCARCE_PART;
+}
+
 struct qr_guarded_clock dp_clock_guarded(const struct dp_core *core, const struct dp_group *group)
 {
 	const struct dp_clock *clock = &core->cluster.clock;
@@ -363,10 +385,10 @@ struct qr_guarded_clock dp_clock_guarded(const struct dp_core *core, const struc
 
 	if (!has_majority(group, clock->agreeing))
 		return (struct qr_guarded_clock){0};
-	if (known_ns < SETTLED_NS) { /* the start counts as a leap of unknown size */
-		guarded.steady_ns = qr_earlier(guarded.steady_ns, known_ns);
-		guarded.leap_ns = UINT64_MAX;
-	}
+	if (known_ns < SETTLED_NS) /* the start counts as a leap of unknown size */
+		count_leap(&guarded, known_ns);
+	if (spares_restored(core, guarded.now_ns))
+		count_leap(&guarded, guarded.now_ns - core->cluster.history.own.begun_ns);
 	return guarded;
 }
 
