@@ -8,6 +8,7 @@
 #include "consensus/wire/message.h"
 
 #define MODE_MAX 2
+#define CLOSED_BIT ((uint64_t)1 << 63) /* shares a field with an offset, which is below 2^63 */
 
 _Static_assert(WIRE_HEALTH_PEERS <= 16, "a bit for each peer");
 
@@ -31,7 +32,7 @@ void wire_put_health_row(struct qr_writer *writer, const struct wire_health_grou
 	qr_write_u64(writer, group->waits_for);
 	qr_write_u64(writer, group->diverged);
 	qr_write_u64(writer, group->differs_index);
-	qr_write_u64(writer, group->differs_offset);
+	qr_write_u64(writer, group->differs_offset | (group->is_closed ? CLOSED_BIT : 0));
 	for (uint32_t i = 0; i < group->peer_count; i++) {
 		qr_write_u8(writer, group->peers[i].node);
 		qr_write_u8(writer, group->peers[i].follows);
@@ -67,6 +68,8 @@ void wire_get_health_row(struct qr_reader *reader, struct wire_health_group *ret
 	ret_group->diverged = read_nodes(reader);
 	ret_group->differs_index = qr_read_u64(reader);
 	ret_group->differs_offset = qr_read_u64(reader);
+	ret_group->is_closed = (ret_group->differs_offset & CLOSED_BIT) != 0;
+	ret_group->differs_offset &= ~CLOSED_BIT;
 	for (uint32_t i = 0; !reader->failed && i < ret_group->peer_count; i++) {
 		ret_group->peers[i].node = wire_read_node(reader);
 		ret_group->peers[i].follows = wire_read_bool(reader);

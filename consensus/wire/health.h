@@ -41,7 +41,8 @@ struct wire_health_peer {
 
 struct wire_health_group {
 	qr_group group;
-	uint8_t stage; /* enum wire_health_stage */
+	uint8_t stage;	/* enum wire_health_stage */
+	bool is_closed; /* for its deletion, so it serves no client */
 	/*
 	 * The nodes that have to answer before the stage ends. A replica that names itself waits
 	 * for an operator: a leader for a transaction's verdict, any other after damage.

@@ -77,6 +77,9 @@ def interrupted(daemons):
     equal(wire.members_reply(denied)[1], DENIED, "the answer for the control log")
   refusal(nodes, "--timeout", "1", "append", "half", "-p", "0", input=b"lost\n")
   nodes.quorate("append", "half", "-p", "1", input=b"still open\n")
+  status = nodes.quorate("status", check=False, stderr=subprocess.STDOUT)
+  said = " ".join(status.stdout.decode().split())
+  check(status.returncode == 3 and "half/0 is closed" in said and "'quorate log delete half'" in said, said)
 
   backup, restored = (os.path.join(nodes.directory, name) for name in ("backup", "restored"))
   group = str(nodes.group("half")["group"])
@@ -88,6 +91,7 @@ def interrupted(daemons):
   with open(os.path.join(restored, f"group-{int(group):08x}", "state"), "rb") as slots:
     equal(slots.read(5)[4], 4, "the format of the restored slots")
   check(b"not confirmed" not in nodes.quorate("log", "delete", "half", "--yes").stderr, "the deletion is not confirmed")
+  check(b"is closed" not in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, "the advice has not helped")
 
 
 def stuck_transaction(daemons):

@@ -31,12 +31,12 @@ static const struct ctl_replica *best_replica(const struct ctl_cluster *cluster,
 	return best;
 }
 
-/* "down": nobody leads it; "degraded": a voter is away or not well, so less may fail. */
+/* "down": it has no leader, or is closed; "degraded": a voter is away or unhealthy. */
 static const char *health_of(const struct ctl_member_view *view, const struct ctl_replica *leader)
 {
 	const struct qr_configuration *members = &view->members.configuration;
 
-	if (leader == NULL)
+	if (leader == NULL || leader->health.is_closed)
 		return "down";
 	return ((members->voters | members->voters_outgoing) & ~view->up) != 0 ? "degraded" : "ok";
 }

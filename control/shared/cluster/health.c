@@ -704,6 +704,30 @@ static void find_irreplaceable(const struct ctl_cluster *cluster, struct ctl_fin
 
 /* ---- what replicas say of themselves ---- */
 
+/* Closing cannot be undone, so only the end of the deletion helps. One finding for each log. */
+static void find_closed(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	const char *told = "";
+
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+		const struct ctl_replica *leader = ctl_cluster_leader(cluster, partition->group);
+
+		if (leader == NULL || !leader->health.is_closed ||
+		    strcmp(told, partition->name) == 0)
+			continue;
+		told = partition->name;
+		ctl_findings_add(findings,
+				 "%s/%u is closed, and serves no client: the deletion of its log "
+				 "has not finished; %srun 'quorate log delete %s'",
+				 partition->name, partition->partition,
+				 leader->health.archive_wanted == WIRE_ARCHIVE_ALL
+					 ? "it waits for the archive, so repair that, and "
+					 : "",
+				 partition->name);
+	}
+}
+
 /* All replicas tell the same of it, as soon as they know: the first that does is enough. */
 static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
@@ -833,6 +857,7 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 	find_non_voters(cluster, ret_findings);
 	if (judges_links)
 		ctl_health_find_followers(cluster, ret_findings);
+	find_closed(cluster, ret_findings);
 	find_diverged(cluster, ret_findings);
 	find_compactions(cluster, ret_findings);
 }

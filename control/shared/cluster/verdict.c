@@ -179,6 +179,10 @@ struct ctl_node_share ctl_verdict_share(const struct ctl_cluster *cluster, qr_no
 
 static bool is_settled(const struct ctl_cluster *cluster)
 {
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		if (cluster->replicas[i].health.is_closed)
+			return false; /* Its deletion usually ends in a moment. */
+	}
 	for (uint32_t i = 0; i < cluster->sync_count; i++) {
 		const struct ctl_sync *sync = &cluster->syncs[i].sync;
 		const struct qr_configuration *members =

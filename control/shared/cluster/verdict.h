@@ -56,7 +56,8 @@ struct ctl_node_share ctl_verdict_share(const struct ctl_cluster *cluster, qr_no
 
 /**
  * One look cannot tell a follower that is behind from one that is merely busy. So look again until
- * all voters have what was committed at the latest look, or for CTL_SYNC_NS.
+ * all voters have what was committed at the latest look and no deletion is under way, or for
+ * CTL_SYNC_NS.
  */
 enum ctl_exit ctl_verdict_settle(struct ctl_cluster *cluster, qr_ns timeout);
 

@@ -312,6 +312,7 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 	if (group->phase == DP_PHASE_RUNNING) {
 		ret_health->kept_offset = dp_group_is_leader(group) ? dp_group_kept(group) : 0;
 		ret_health->offloaded = dp_group_offloaded(group);
+		ret_health->is_closed = dp_partition_is_closed(group->partition);
 	}
 	if (dp_group_is_leader(group)) {
 		fill_peer_health(core, group, ret_health);

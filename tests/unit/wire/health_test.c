@@ -46,7 +46,8 @@ static void sample_group(struct wire_health_group *group)
 	group->waits_for = any() & ~(qr_nodes)1;
 	group->diverged = any() & ~(qr_nodes)1;
 	group->differs_index = any();
-	group->differs_offset = any();
+	group->differs_offset = any() >> 1;
+	group->is_closed = any() % 2 != 0;
 	group->used_percent[any() % WIRE_TABLES] = 75;
 	group->compaction_error = (uint8_t)any();
 	group->archive_wanted = any();
@@ -72,6 +73,7 @@ static void same_group(const struct wire_health_group *put, const struct wire_he
 	SAME(*put, *got, diverged);
 	SAME(*put, *got, differs_index);
 	SAME(*put, *got, differs_offset);
+	SAME(*put, *got, is_closed);
 	SAME(*put, *got, compaction_error);
 	assert_memory_equal(put->used_percent, got->used_percent, WIRE_TABLES);
 	SAME(*put, *got, obstacle);
