@@ -36,9 +36,10 @@ struct ctl_running {
 	struct ctl_drain drain;		/* DRAIN */
 	struct ctl_rebalance rebalance; /* REBALANCE and REASSIGN */
 	struct ctl_log_restore restore; /* RESTORE */
-	const char *result;		/* how it has ended; NULL: it has not */
-	char *ending;			/* the text of it */
-	char *told;			/* the latest text that was recorded */
+	qr_ns absent_since; /* RESTORE: since when it has awaited an absent node; 0: it does not */
+	const char *result; /* how it has ended; NULL: it has not */
+	char *ending;	    /* the text of it */
+	char *told;	    /* the latest text that was recorded */
 	uint64_t told_done;
 	qr_ns told_at;
 };
@@ -328,16 +329,45 @@ static void advance_rebalance(struct ctl_round *round, struct ctl_running *one)
 	}
 }
 
-/* The members' daemons do the work, and the state ends it (control/daemon/archiver/restorer.c). */
+/** Those of the nodes that do not serve, or whose control daemon does not report to them. */
+static qr_nodes find_absent(const struct ctl_cluster *cluster, qr_nodes nodes)
+{
+	qr_nodes absent = 0;
+
+	while (nodes != 0) {
+		qr_node node = qr_nodes_take(&nodes);
+
+		if (!ctl_autopilot_serves(cluster, node) ||
+		    ctl_cluster_member(cluster, node)->level.daemon == 0)
+			absent |= qr_nodes_of(node);
+	}
+	return absent;
+}
+
+/*
+ * The members' daemons do the work, and the state ends it (control/daemon/archiver/restorer.c).
+ * It must not wait for ever: while it runs, the autopilot replaces no dead node.
+ */
 static void advance_restore(struct ctl_round *round, struct ctl_running *one)
 {
+	qr_nodes absent = find_absent(round->picture->cluster, one->restore.pending);
 	unsigned total = qr_nodes_count(one->restore.nodes);
-	char *text = ctl_heap_print("nodes; waiting until the control daemon of node %s has read "
-				    "the archive",
-				    ctl_units_nodes(one->restore.pending).text);
+	char *text;
 
 	round->filling = true;
-	tell(round, one, text, total - qr_nodes_count(one->restore.pending), total);
+	if (absent == 0 || one->absent_since == 0)
+		one->absent_since = absent != 0 ? round->now : 0;
+	if (absent != 0 && round->now - one->absent_since >= CTL_STALL_TIMEOUT) {
+		text = ctl_heap_print("node %s or its control daemon is down, so the restore was "
+				      "undone: repeat it, and it uses the nodes that run",
+				      ctl_units_nodes(absent).text);
+		end(round, one, "failed", text);
+	} else {
+		text = ctl_heap_print("nodes; waiting until the control daemon of node %s has read "
+				      "the archive",
+				      ctl_units_nodes(one->restore.pending).text);
+		tell(round, one, text, total - qr_nodes_count(one->restore.pending), total);
+	}
 	free(text);
 }
 

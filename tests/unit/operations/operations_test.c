@@ -921,11 +921,33 @@ static void two_drains_at_once_take_two_newcomers(void **state)
 	expect_members(made, 0x32, 0); /* 1, 4, 5 */
 }
 
+static void a_restore_fails_without_a_node_or_its_daemon(void **state)
+{
+	(void)state;
+	for (unsigned lacks_node = 0; lacks_node < 2; lacks_node++) {
+		uint64_t id =
+			stage_ask("log.restore", "'log':'old','partitions':1,'nodes':[1,2,4]");
+		qr_group group = ctl_state_group_next(stage.state) - 1;
+
+		stage.idle = 0;
+		for (unsigned look = 0; look < 2 * SOON; look++) {
+			stage.up = look % 40 < 20 ? stage.nodes : stage.nodes & ~qr_nodes_of(4);
+			stage_look();
+		}
+		expect_end(ctl_state_find_operation(stage.state, id), CTL_OPERATION_RUNNING);
+		stage.up = lacks_node ? stage.up : stage.nodes;
+		stage.idle = lacks_node ? 0 : qr_nodes_of(4);
+		expect_text(stage_finish(id, SOON + 2), "node 4 or its control daemon is down");
+		assert_true(ctl_state_is_deleted(stage.state, group));
+	}
+}
+
 #define TEST(function) cmocka_unit_test_setup_teardown(function, set_up, tear_down)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(a_restore_fails_without_a_node_or_its_daemon),
 		TEST(a_voter_is_added),
 		TEST(who_is_replaced_gives_up_its_replica),
 		TEST(a_dead_node_is_replaced),

@@ -343,6 +343,7 @@ static void see_node(qr_node node, struct ctl_member *member)
 	member->endpoint =
 		(struct wire_endpoint){.node = node, .cores = 1, .ip = qr_ip_of_v4(machine->ipv4)};
 	member->cores[0].answered = qr_nodes_has(stage.up, node);
+	member->level.daemon = qr_nodes_has(stage.up & ~stage.idle, node) ? WIRE_LEVEL_NEWEST : 0;
 	member->cores[0].status.uptime_ns = stage.now - machine->started;
 	member->has_health = member->cores[0].answered && machine->disk_bytes != 0;
 	if (!member->has_health)
