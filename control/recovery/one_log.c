@@ -7,6 +7,7 @@
 #include "consensus/wire/client.h"
 #include "consensus/wire/control.h"
 #include "consensus/wire/record.h"
+#include "control/recovery/backup/members.h"
 #include "control/recovery/order.h"
 #include "control/recovery/restore/plan.h"
 
@@ -130,6 +131,33 @@ static enum qr_error print_control_log(uint64_t time_ns)
 	return error == QR_OK ? tool_replay(&control) : error;
 }
 
+static enum qr_error note_members(void *context, struct store_backup_item *item,
+				  uint8_t *bytes) /* NOLINT(readability-non-const-parameter) */
+{
+	struct qr_configuration *members = context;
+
+	if (item->kind == STORE_BACKUP_GROUP) {
+		*members = item->group.configuration;
+	} else if (item->kind == STORE_BACKUP_SNAPSHOT) {
+		(void)tool_members_read_snapshot(members, &item->snapshot, bytes);
+	} else if (item->kind == STORE_BACKUP_ENTRY && item->entry.time_ns <= plan.time_ns) {
+		(void)tool_members_read_entry(members, &item->entry, bytes);
+	}
+	return QR_OK;
+}
+
+/** The number of partition 0's voters; 0 if the archive does not show it. */
+static unsigned count_voters(void)
+{
+	struct qr_configuration members = {0};
+	const struct archive_row *row = first_row();
+
+	if (tool_replay_beside(&plan, &plan.point, row, row->end.index,
+			       (struct tool_taker){note_members, &members}) != QR_OK)
+		return 0;
+	return qr_nodes_count(members.voters);
+}
+
 int tool_one_log_plan(const struct tool_options *unused)
 {
 	const json_t *order;
@@ -140,6 +168,7 @@ int tool_one_log_plan(const struct tool_options *unused)
 	uint64_t time_ns;
 	bool is_incomplete = false;
 	bool is_deleted;
+	unsigned voters;
 
 	(void)unused;
 	if (history != NULL && (error == QR_OK || error == QR_CONFIG) &&
@@ -155,12 +184,14 @@ int tool_one_log_plan(const struct tool_options *unused)
 		is_incomplete |= log->row.deleted_ns == 0 && tool_plan_is_incomplete(&plan, log);
 		records += log->row.end.offset - qr_earlier(log->row.kept, log->row.end.offset);
 	}
+	voters = count_voters();
 	is_deleted = options.at_ns == 0 && first_row()->deleted_ns != 0;
 	time_ns = is_deleted ? first_row()->deleted_ns : plan.time_ns;
-	return answer(json_pack("{s:b, s:b, s:I, s:I, s:I, s:I}", "is_incomplete", is_incomplete,
-				"is_deleted", is_deleted, "time_ns", (json_int_t)time_ns, "source",
-				(json_int_t)first_row()->group, "partitions", partitions, "records",
-				(json_int_t)records),
+	return answer(json_pack("{s:b, s:b, s:I, s:I, s:I, s:I, s:i}", "is_incomplete",
+				is_incomplete, "is_deleted", is_deleted, "time_ns",
+				(json_int_t)time_ns, "source", (json_int_t)first_row()->group,
+				"partitions", partitions, "records", (json_int_t)records, "voters",
+				voters),
 		      print_control_log(qr_later(time_ns, plan.history->newest.oldest_ns)));
 }
 

@@ -63,6 +63,25 @@ def cancellation(site):
   wait_records(nodes, "copy", LINES)
 
 
+def replicas(site):
+  """A restored log has as many replicas as it had voters, whatever other nodes hosted it"""
+  nodes = site.nodes
+
+  def planned():
+    site.archive.wait_restorable()
+    return len(json.loads(nodes.quorate("log", "restore", "moving", "--as", "moved", "--dry-run", "-o", "json").stdout)["nodes"])
+
+  nodes.quorate("log", "create", "moving", "--nodes", "1")
+  nodes.quorate("append", "moving", input=LINES)
+  nodes.quorate("member", "add", "moving", "2", "--kept-up", "0.1", "--yes")
+  equal(planned(), 2, "the replicas after a voter was added")
+  move = json.loads(nodes.quorate("member", "replace", "moving", "2", "3", "--kept-up", "600", "--no-wait", "--yes", "-o", "json").stdout)
+  wait_for(lambda: b"learner" in nodes.quorate("member", "list", "moving").stdout, 60, "the move has begun")
+  equal(planned(), 2, "the replicas in the middle of a move")
+  nodes.quorate("operation", "cancel", str(move["id"]))
+  nodes.quorate("log", "delete", "moving", "--yes")
+
+
 def configured_log(site):
   """A log of the configuration file is restored beside itself"""
   nodes = site.nodes
@@ -112,4 +131,4 @@ def damage(site):
   nodes.quorate("log", "create", "kept")
 
 
-tap.run([crashes, cancellation, configured_log, checkpoints, damage], archived)
+tap.run([crashes, cancellation, configured_log, checkpoints, damage, replicas], archived)

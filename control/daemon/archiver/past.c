@@ -118,7 +118,9 @@ static bool note_log(const struct ctl_state *state, struct ctl_past_log *past)
 		return false;
 	past->settings = log->settings;
 	past->partitions = log->partition_count;
-	past->replicas = qr_nodes_count(log->partitions[0].hosts);
+	/* A move adds a host for a while, so only the voters show that a log has gained replicas. */
+	past->replicas = (uint32_t)qr_earlier(qr_nodes_count(log->partitions[0].founders),
+					      qr_nodes_count(log->partitions[0].hosts));
 	json_decref(past->properties);
 	past->properties = json_incref(log->properties);
 	return true;
@@ -216,6 +218,8 @@ enum qr_error ctl_past_find(const struct ctl_http_call *call, json_t *order, uin
 		    !describe(&reading, dp_config_log(daemon->config, name), ret_log))) {
 		error = QR_NOT_FOUND;
 	}
+	ret_log->replicas =
+		(uint32_t)qr_later(ret_log->replicas, ctl_json_number(answer, "voters"));
 	while (reading.count != 0)
 		free(reading.records[--reading.count].text);
 	free(reading.records);

@@ -87,6 +87,17 @@ QR_MUST_USE enum qr_error tool_replay_tail(const struct tool_plan *plan,
 					   const struct tool_planned *log, qr_index before,
 					   tool_take_item *take, void *context);
 
+struct tool_taker {
+	tool_take_item *take;
+	void *context;
+};
+
+/** As tool_replay_tail, for a row of any point of the plan's timeline, with a spool of its own. */
+QR_MUST_USE enum qr_error tool_replay_beside(const struct tool_plan *plan,
+					     const struct archive_point *point,
+					     const struct archive_row *row, qr_index before,
+					     struct tool_taker taker);
+
 /** Read the bundles into a new spool. */
 QR_MUST_USE enum qr_error tool_spool_fill(struct tool_plan *plan);
 /** Pass the log's runs to `take`, the oldest first. */

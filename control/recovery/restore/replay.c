@@ -487,3 +487,25 @@ enum qr_error tool_replay_tail(const struct tool_plan *plan, const struct tool_p
 		"object back, choose another time, or do without it (--incomplete)",
 		log->row.group);
 }
+
+enum qr_error tool_replay_beside(const struct tool_plan *plan, const struct archive_point *point,
+				 const struct archive_row *row, qr_index before,
+				 struct tool_taker taker)
+{
+	struct tool_plan side = {plan->options,	 plan->folder,	taker.take,
+				 taker.context,	 plan->problem, .history = plan->history,
+				 .point = *point};
+	enum qr_error error;
+
+	archive_buffer_add(&side.logs, &(struct tool_planned){.row = *row},
+			   sizeof(struct tool_planned));
+	error = tool_spool_fill(&side);
+	if (error == QR_OK) {
+		error = tool_replay_tail(&side, tool_plan_find(&side, row->group), before,
+					 taker.take, taker.context);
+	}
+	if (side.spool != NULL)
+		(void)fclose(side.spool);
+	archive_buffer_fini(&side.logs);
+	return error;
+}
