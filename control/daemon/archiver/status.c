@@ -5,6 +5,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/cluster/archive_findings.h"
+#include "control/shared/cluster/verdict.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -12,10 +13,21 @@
 #define LATE_INTERVALS 3
 #define LATE_GRACE_MS 30000
 
-static const char *state_of(const struct ctl_member *member, const struct ctl_archive_node *row)
+/* Rounds only read the disk, and find nothing new on a failed one, so they still succeed. */
+static bool has_failed_disk(const struct ctl_cluster *cluster, const struct ctl_member *member)
+{
+	enum ctl_verdict verdict = ctl_verdict_node(cluster, member);
+
+	return verdict == CTL_VERDICT_DISK_FAILED || verdict == CTL_VERDICT_DISK_STALLS;
+}
+
+static const char *state_of(const struct ctl_cluster *cluster, const struct ctl_member *member,
+			    const struct ctl_archive_node *row)
 {
 	if (ctl_cluster_present(member) == 0)
 		return "away";
+	if (has_failed_disk(cluster, member))
+		return "failed";
 	if (!row->has_result)
 		return row->node != 0 && !row->is_admitted ? "waiting" : "starting";
 	return row->problem[0] != '\0' ? "failed" : "ok";
@@ -23,7 +35,8 @@ static const char *state_of(const struct ctl_member *member, const struct ctl_ar
 
 #define NODE(X)                                                                                    \
 	X(NODE, node, "", member->endpoint.node)                                                   \
-	X(WORD, state, "As its daemon has last reported", state_of(member, row),                   \
+	X(WORD, state, "As its daemon has last reported, unless the node or its disk is down",     \
+	  state_of(cluster, member, row),                                                          \
 	  .words = CTL_WORDS("ok", "failed", "starting", "waiting", "away"))
 static const struct ctl_resource node_resource = CTL_RESOURCE("ArchiveNode", NODE);
 
@@ -40,6 +53,12 @@ static json_t *nodes_json(const struct ctl_state_archive *archive,
 		if (row->problem[0] != '\0') {
 			ctl_json_append(problems, json_sprintf("ARCHIVE FAILS on node %u: %s",
 							       row->node, row->problem));
+		} else if (has_failed_disk(cluster, member)) {
+			ctl_json_append(
+				problems,
+				json_sprintf("ARCHIVE FAILS on node %u: its disk does not work; "
+					     "see 'quorate status'",
+					     member->endpoint.node));
 		}
 	}
 	return nodes;
