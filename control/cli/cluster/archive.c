@@ -135,20 +135,31 @@ static bool is_starting(const json_t *status)
 	return false;
 }
 
+/** Name what a long outage costs, and ask if a person is there. */
+static bool accepts_outages(const struct ctl_arguments *arguments)
+{
+	ctl_complain("if the archive fails until a disk is nearly full, the nodes free expired "
+		     "records that it lacks, and those times cannot be restored. To stop a log's "
+		     "appends instead, run 'quorate log alter LOG --archive-hold always'");
+	return arguments->yes || !ctl_confirm_can() ||
+	       ctl_confirm(NULL, "Enable the archive? [y/N] ");
+}
+
 static enum ctl_exit enable(struct ctl_arguments *arguments)
 {
 	struct ctl_options *options = arguments->options;
 	const struct ctl_api_request put = {.timeout = ctl_options_timeout(options, CHECK_NS)};
 	json_t *status = NULL;
 	enum ctl_exit result = ctl_api_call(options, NULL, &status, "/v1/archive?fresh=1");
-	const char *file =
-		arguments->file != NULL || is_enabled(status) ? arguments->file : "archive.key";
+	bool is_new = !is_enabled(status);
+	const char *file = arguments->file == NULL && is_new ? "archive.key" : arguments->file;
 	qr_ns until;
 
 	json_decref(status);
 	if (result != CTL_EXIT_OK)
 		return result;
-	if (file != NULL && !add_key(file, arguments->body))
+	if ((is_new && !accepts_outages(arguments)) ||
+	    (file != NULL && !add_key(file, arguments->body)))
 		return CTL_EXIT_FAILED;
 	result = ctl_request_send(arguments, &ctl_action_enable_archive, &put, &status);
 	until = ctl_clock_now() +
@@ -196,7 +207,7 @@ static const struct ctl_usage_item items[] = {
 
 const struct ctl_verb ctl_archive_tool = {.run = run_tool};
 const struct ctl_verb ctl_archive_enable = {.doc = enable_doc,
-					    .items = {items},
+					    .items = {items, ctl_takes_yes},
 					    .run = enable,
 					    .action = &ctl_action_enable_archive,
 					    .has_no_dry_run = true};
