@@ -12,6 +12,7 @@
 #include "control/daemon/api/routes.h"
 #include "control/daemon/archiver/archiver.h"
 #include "control/daemon/archiver/restorer.h"
+#include "control/daemon/archiver/revoker.h"
 #include "control/daemon/claim.h"
 #include "control/daemon/cleaner.h"
 #include "control/daemon/expiry.h"
@@ -142,6 +143,7 @@ static enum qr_error run(const struct process *process)
 	struct pollfd wait = {.fd = process->signals, .events = POLLIN};
 	struct ctl_expiry expiry = {0};
 	bool has_announced = false;
+	bool has_revoked = false;
 
 	print_address(process, "ready");
 	dp_notify(process->notify_socket, "READY=1");
@@ -154,6 +156,7 @@ static enum qr_error run(const struct process *process)
 		}
 		ctl_history_follow(process->daemon.config, process->daemon.node);
 		ctl_announce_history(&process->daemon);
+		has_revoked = has_revoked || ctl_revoker_run(&process->daemon);
 		ctl_announce_names(&process->daemon);
 		ctl_expiry_watch(&expiry, &process->daemon);
 		has_announced = has_announced || ctl_announce_own_address(&process->daemon);

@@ -6,6 +6,7 @@ import glob
 import json
 import os
 import pathlib
+import pathlib
 import re
 import shutil
 import time
@@ -234,4 +235,34 @@ def nothing_silent():
     offloaded(nodes, daemons, archive)
 
 
-tap.run([before_mistakes, one_log, nothing_silent])
+def revocations():
+  """A restore to an earlier time keeps later deletions of users and clients, and spares a new user of the same name"""
+  with archiving.running(nodes=1) as (nodes, daemons, archive):
+    def names(kind):
+      return {thing["name"] for thing in json.loads(nodes.quorate(kind, "list", "-o", "json").stdout) if not thing.get("built_in")}
+
+    for name in ("stays", "left"):
+      nodes.quorate("user", "create", name, "--no-password")
+    nodes.quorate("client", "create", "leaked")
+    archive.enable()
+    moment = archive.wait_restorable()
+    nodes.quorate("user", "delete", "left", "--yes")
+    nodes.quorate("client", "delete", "leaked", "--yes")
+    nodes.quorate("user", "alter", "stays", "--role", "reader")
+    archive.wait_restorable()
+    said = rebuild(nodes, daemons, *source(archive, moment))
+    check("user 'left' was deleted later" in said and "user 'stays' was CHANGED LATER" in said, said)
+    file = pathlib.Path(nodes.data(1), "revocations")
+    text = file.read_text()
+    daemons.start()
+    wait_for(lambda: not file.exists(), 60, "the daemon has repeated the deletions")
+    equal((names("user"), names("client")), ({"stays"}, set()), "who has access")
+    nodes.quorate("user", "create", "left", "--no-password")
+    daemons.kill(1)
+    file.write_text(text)  # as on a restored node that starts late
+    daemons.start()
+    wait_for(lambda: not file.exists(), 60, "the daemon has read the file again")
+    equal(names("user"), {"stays", "left"}, "the users")
+
+
+tap.run([before_mistakes, revocations, one_log, nothing_silent])

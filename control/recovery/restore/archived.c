@@ -176,6 +176,8 @@ enum qr_error tool_archived_read(struct restore *restore, const char *folder)
 		error = tool_restore_clear(restore);
 	if (error == QR_OK)
 		error = tool_replay(plan);
+	if (error == QR_OK)
+		error = tool_revocations_collect(restore);
 	if (error == QR_OK && restore->whole.cut.is_settled)
 		error = tool_settle_feed_witnesses(plan, &restore->whole);
 	return error;

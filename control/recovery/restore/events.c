@@ -11,9 +11,9 @@
 
 #define TYPE_PREFIX "\"log."
 
-static void add_record(struct archive_buffer *events, const struct store_entry *entry,
-		       struct qr_span text)
+static void add_record(void *context, const struct store_entry *entry, struct qr_span text)
 {
+	struct archive_buffer *events = context;
 	struct tool_event event = {entry->index, .time_ns = entry->time_ns};
 	const char *type;
 	const char *name;
@@ -35,8 +35,8 @@ static void add_record(struct archive_buffer *events, const struct store_entry *
 	json_decref(record);
 }
 
-void tool_events_add(struct archive_buffer *events, const struct store_entry *entry,
-		     struct qr_span payload)
+void tool_events_visit(const struct store_entry *entry, struct qr_span payload,
+		       tool_visit_record *visit, void *context)
 {
 	struct qr_reader chunks = qr_reader_over(payload.data, payload.size_bytes);
 	struct wire_record record;
@@ -48,8 +48,14 @@ void tool_events_add(struct archive_buffer *events, const struct store_entry *en
 
 		while (chunk.kind == WIRE_CHUNK_RECORDS &&
 		       wire_record_next(&records, false, &record) == QR_OK)
-			add_record(events, entry, record.value);
+			visit(context, entry, record.value);
 	}
+}
+
+void tool_events_add(struct archive_buffer *events, const struct store_entry *entry,
+		     struct qr_span payload)
+{
+	tool_events_visit(entry, payload, add_record, events);
 }
 
 /* A deletion before the row's last confirmation was that of an earlier log with the same name. */

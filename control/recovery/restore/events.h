@@ -17,6 +17,11 @@ struct tool_event {
 	char name[QR_NAME_MAX + 1];
 };
 
+typedef void tool_visit_record(void *context, const struct store_entry *entry, struct qr_span text);
+
+/** Call `visit` for each record in an entry of the control log. */
+void tool_events_visit(const struct store_entry *entry, struct qr_span payload,
+		       tool_visit_record *visit, void *context);
 /** Add the events of the control log's next entry to `events`, an array of struct tool_event. */
 void tool_events_add(struct archive_buffer *events, const struct store_entry *entry,
 		     struct qr_span payload);

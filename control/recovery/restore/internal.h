@@ -52,6 +52,7 @@ struct restore {
 	struct copy *copy;	 /* the one under way; NULL: the group is not wanted */
 	unsigned long long mark; /* a longer fingerprint, for the file `restored` */
 	uint32_t fingerprint;	 /* of where the logs end: the same on all nodes that are alike */
+	char *revocations;	 /* the text of that file, or NULL; lasts until the program ends */
 	struct store_problem problem;
 };
 
@@ -74,6 +75,11 @@ QR_MUST_USE enum qr_error tool_archived_settle(struct restore *restore);
 /** Print the copy's extent, and take back what the cut leaves out. */
 QR_MUST_USE enum qr_error tool_archived_cut(struct restore *restore, struct copy *copy,
 					    const struct dp_cut_log *log);
+
+/* ---- revocations.c ---- */
+
+/** After the replay: print the access that the archive revokes later, and set `revocations`. */
+QR_MUST_USE enum qr_error tool_revocations_collect(struct restore *restore);
 
 /* ---- losses.c ---- */
 

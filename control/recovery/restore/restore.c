@@ -34,6 +34,7 @@
 #include <unistd.h>
 
 #define MARK_NAME "restored"
+#define REVOCATIONS_NAME "revocations"
 
 /* ---- item after item ---- */
 
@@ -490,6 +491,11 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 	identity.cluster = restore->cluster;
 	if (error == QR_OK)
 		error = write_mark(restore, directory->fd);
+	(void)unlinkat(directory->fd, REVOCATIONS_NAME, 0); /* of an interrupted restore */
+	if (error == QR_OK && restore->revocations != NULL) {
+		error = write_text(restore, directory->fd, REVOCATIONS_NAME, restore->revocations,
+				   strlen(restore->revocations));
+	}
 	if (error == QR_OK)
 		error = write_sections(restore, directory->fd);
 	if (error == QR_OK)
@@ -514,6 +520,7 @@ static int restore_into(struct restore *restore, const char *path)
 		}
 		if (error != QR_OK && !restore->can_continue) {
 			(void)unlinkat(directory.fd, MARK_NAME, 0);
+			(void)unlinkat(directory.fd, REVOCATIONS_NAME, 0);
 			(void)unlinkat(directory.fd, STORE_SECTIONS_NAME, 0);
 			store_directory_discard(&directory);
 			if (!was_there)
