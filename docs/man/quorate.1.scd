@@ -241,7 +241,8 @@ Many commands have these options:
 	Bring a log back from the archive, with its records, offsets, consumer groups and settings. Without --at, that is the log of this name that was deleted last. The command waits until the archive has reached the time, and then until the log serves. A restore that has begun continues if you interrupt the command.
 	- *--as*=_NEW_: The name of the restored log; default: the old name
 	- *--at*=_TIME_: the log as it was then, such as 10m or 2027-01-31T12:00Z
-	- *--no-retention*: Leave out the limits of age and size that the log had
+	- *--keep-retention*: Keep all limits, even if they delete restored records at once
+	- *--no-retention*: Leave out the limit of size too, and not only that of age
 
 *consumer-group list* _[LOG]_ [*--watch*]
 	List the consumer groups of a log, or of all logs, with their lag. LAG counts the records that wait for the group, and LAG TIME is the age of the oldest one. LOST counts the records that were deleted before the group processed them.
@@ -608,7 +609,7 @@ Many commands have these options:
 	- *--rate*=_SIZE_: the limit in bytes per second for each core of a node, such as 64M; 0, the default: as fast as the disk gives them, one read at a time
 	- *--run-dir*=_DIR_: where the sockets are, instead of the configuration's
 
-*archive enable* _URL_
+*archive enable* _URL_ [*--yes*]
 	Copy all logs continuously to a bucket or a directory, or change the archive's settings. It checks the URL, and waits for each node's first round. It exits with 3 on a problem. A new URL or key begins a new timeline, which uploads everything again.
 	- *--archive-key*=_FILE_: the key, which is created if the file is missing (default: the key in use, else archive.key)
 	- *--force*: even if records are only in the current archive
