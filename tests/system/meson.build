@@ -103,6 +103,7 @@ cluster_tests = {
   'autopilot': {'timeout': 900, 'needs': [quorate_controld_exe]},
   'full_disks': {'timeout': 420, 'tools': ['btrfs'], 'needs': [quorate_controld_exe]},
   'divergence': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'drill': {'timeout': 1500, 'tools': ['strace'], 'needs': [quorate_controld_exe]},
   'dynamic': {'timeout': 300},
   'embed': {'timeout': 300, 'needs': [libquorate.get_shared_lib(), libquorate.get_static_lib()]},
   'engines': {'timeout': 420, 'needs': [quorate_controld_exe]},
@@ -288,7 +289,7 @@ gate_tests = [
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
   'kafka_wide', 'machine_restores', 'machine_survivors', 'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
-  'kafka_flink', 'kafka_spark', 'kubernetes',
+  'kafka_flink', 'kafka_spark', 'kubernetes', 'drill',
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
   'bench_packets', 'bench_peers', 'bindings', 'bonds', 'bundle', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
   'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',
