@@ -3,6 +3,9 @@
  * thread. The node remembers the policy in its data directory (storage/io/policy.h); one that
  * cannot be read there ends the start.
  *
+ * After a restore from a source without a mode, only the control log knows whether the cluster is
+ * secured. A node that has a key then requires credentials until its daemon has told it the mode.
+ *
  * What a crash leaves: the policy from before a command or from after it.
  */
 #include "dataplane/lcore/security.h"
@@ -15,6 +18,7 @@
 #include <stdlib.h>
 
 #define DENIALS_LOOK_NS 1000000000u
+#define UNTOLD_FLOOR UINT64_MAX /* differs from every real policy, so the daemon tells that one */
 
 _Static_assert(sizeof(struct dp_policy_line) <= STORE_POLICY_MAX, "a policy fits its file");
 
@@ -22,6 +26,8 @@ struct dp_host_security {
 	struct store_policy stored;
 	struct seal_policy remembered; /* what `stored` says on the disk */
 	struct seal_policy told;       /* the same, unless the disk has failed */
+	bool began_untold;
+	bool began_with_key;
 	uint64_t certificate_expiry_s;
 	uint64_t version;
 	struct qr_limiter limiter;
@@ -48,14 +54,26 @@ enum qr_error dp_host_load_policy(struct dp_host *host, struct dp_problem *probl
 				 "it",
 				 host->node, host->config->data);
 	}
+	security->began_untold = security->stored.serial == 0 &&
+				 host->process->config.control_nodes != 0 &&
+				 store_policy_is_awaited(host->directory.fd);
+	if (security->began_untold)
+		security->told.floor = UNTOLD_FLOOR;
 	security->remembered = security->told;
 	return QR_OK;
+}
+
+static bool is_untold(const struct dp_host *host)
+{
+	return host->security->began_untold && host->security->told.floor == UNTOLD_FLOOR;
 }
 
 enum seal_mode dp_host_mode(const struct dp_host *host)
 {
 	enum seal_mode told = host->security->told.mode;
 
+	if (is_untold(host) && host->process->keys.ring.count != 0)
+		return SEAL_MODE_REQUIRED;
 	return told > host->process->config.security_mode ? told
 							  : host->process->config.security_mode;
 }
@@ -84,6 +102,10 @@ static const struct dp_security *next_version(struct dp_host *host)
 	next->policy = host->security->told;
 	next->certificate_expiry_s = host->security->certificate_expiry_s;
 	next->policy.mode = dp_host_mode(host);
+	if (is_untold(host))
+		next->policy.floor = 0;
+	next->seals_to_peers = host->security->began_untold && host->security->began_with_key &&
+			       next->ring.count != 0;
 	QR_ASSERT(next->ring.count != 0 || next->policy.mode == SEAL_MODE_OFF);
 	return next;
 }
@@ -94,9 +116,16 @@ void dp_host_begin_security(struct dp_host *host)
 
 	if (host->process->keys.ring.count == 0)
 		return;
+	host->security->began_with_key = true;
 	host->published->security = next_version(host);
+	if (is_untold(host) && host->process->config.security_mode != SEAL_MODE_REQUIRED) {
+		dp_warn("node %u was restored without its security mode, and requires credentials "
+			"until its control daemon runs. If the cluster was open and other nodes "
+			"have no key, remove %s, and restart this node",
+			host->node, host->process->config.security_key);
+	}
 	/* By this file a later start knows that a missing key is not to be made anew. */
-	if (host->security->stored.serial == 0 &&
+	if (host->security->stored.serial == 0 && !is_untold(host) &&
 	    host->process->config.security_mode != SEAL_MODE_OFF)
 		(void)remember(host, &ignored);
 }

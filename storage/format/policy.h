@@ -7,5 +7,7 @@
 
 #define STORE_POLICY_FILE "policy" /* in the data directory */
 #define STORE_POLICY_TEXT_AT 24	   /* behind the header */
+/* An empty file. A restore leaves it if only the control log knows the mode. */
+#define STORE_POLICY_AWAITED_FILE "policy-awaited"
 
 #endif

@@ -33,20 +33,18 @@ static void encode(const struct qr_history *history, uint8_t ret_bytes[FILE_BYTE
 	qr_history_write(&writer, history);
 }
 
-enum qr_error store_history_load(struct store_directory *directory, struct qr_history *ret_history,
-				 struct store_problem *ret_problem)
+/** @param get  io_copies_load, or io_copies_read. QR_NOT_FOUND also gives a history. */
+static enum qr_error load(int folder, typeof(io_copies_load) get, struct qr_history *ret_history,
+			  struct store_problem *ret_problem)
 {
 	uint8_t bytes[FILE_BYTES + 1];
 	struct io_copy copy = {.bytes = bytes};
-	enum qr_error error = io_copies_load(directory->fd, &files, &copy, ret_problem);
+	enum qr_error error = get(folder, &files, &copy, ret_problem);
 	struct qr_reader reader;
 
-	if (error == QR_NOT_FOUND) {
-		bool is_empty = !io_has_groups(directory->fd);
-
-		*ret_history = (struct qr_history){.flags = is_empty ? QR_HISTORY_OPEN : 0};
-		return is_empty ? store_history_save(directory, ret_history, ret_problem) : QR_OK;
-	}
+	if (error == QR_NOT_FOUND)
+		*ret_history =
+			(struct qr_history){.flags = io_has_groups(folder) ? 0 : QR_HISTORY_OPEN};
 	if (error != QR_OK)
 		return error;
 	reader = qr_reader_over(bytes + STORE_HISTORY_AT, copy.size_bytes - STORE_HISTORY_AT);
@@ -56,6 +54,26 @@ enum qr_error store_history_load(struct store_directory *directory, struct qr_hi
 	return store_problem_set(ret_problem, QR_VERSION,
 				 "a later release has written the file '" STORE_HISTORY_FILE
 				 "': use that release");
+}
+
+enum qr_error store_history_load(struct store_directory *directory, struct qr_history *ret_history,
+				 struct store_problem *ret_problem)
+{
+	enum qr_error error = load(directory->fd, io_copies_load, ret_history, ret_problem);
+
+	if (error != QR_NOT_FOUND)
+		return error;
+	return qr_history_is_open(ret_history)
+		       ? store_history_save(directory, ret_history, ret_problem)
+		       : QR_OK;
+}
+
+enum qr_error store_history_read(int folder, struct qr_history *ret_history,
+				 struct store_problem *ret_problem)
+{
+	enum qr_error error = load(folder, io_copies_read, ret_history, ret_problem);
+
+	return error == QR_NOT_FOUND ? QR_OK : error;
 }
 
 enum qr_error store_history_save(struct store_directory *directory,

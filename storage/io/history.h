@@ -18,6 +18,9 @@
 QR_MUST_USE enum qr_error store_history_load(struct store_directory *directory,
 					     struct qr_history *ret_history,
 					     struct store_problem *ret_problem);
+/** The same without writing, also beside a running node. */
+QR_MUST_USE enum qr_error store_history_read(int folder, struct qr_history *ret_history,
+					     struct store_problem *ret_problem);
 /** Durability: on stable media when this returns QR_OK. Errors: QR_NO_SPACE, QR_IO. */
 QR_MUST_USE enum qr_error store_history_save(struct store_directory *directory,
 					     const struct qr_history *history,

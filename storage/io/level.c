@@ -25,7 +25,7 @@ static const struct io_copies files = {
 	.what = "the release whose formats the cluster uses",
 };
 
-uint8_t store_level_load(struct store_directory *directory)
+uint8_t store_level_load(const struct store_directory *directory)
 {
 	uint8_t bytes[BYTES_MAX + 1];
 	struct io_copy copy = {.bytes = bytes};
@@ -33,7 +33,7 @@ uint8_t store_level_load(struct store_directory *directory)
 	struct qr_reader reader;
 	uint32_t word;
 
-	if (io_copies_load(directory->fd, &files, &copy, &ignored) != QR_OK)
+	if (io_copies_read(directory->fd, &files, &copy, &ignored) != QR_OK)
 		return io_has_groups(directory->fd) ? FIRST_LEVEL : 0;
 	reader = qr_reader_over(bytes + IO_COPIES_WORD, sizeof(word));
 	word = qr_read_u32(&reader);

@@ -9,8 +9,8 @@
 
 #include "storage/io/io.h"
 
-/** If no level is stored, returns 1 for a directory with logs, and otherwise 0. */
-uint8_t store_level_load(struct store_directory *directory);
+/** It writes nothing. If no level is stored, returns 1 for a directory with logs, and otherwise 0. */
+uint8_t store_level_load(const struct store_directory *directory);
 /** Durability: on stable media when this returns QR_OK. Errors: QR_NO_SPACE, QR_IO. */
 QR_MUST_USE enum qr_error store_level_save(struct store_directory *directory, uint8_t level,
 					   struct store_problem *ret_problem);

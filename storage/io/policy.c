@@ -36,12 +36,18 @@ bool store_policy_is_in(const char *path)
 	return false;
 }
 
-enum qr_error store_policy_load(struct store_directory *directory, struct store_policy *ret_policy,
-				struct store_problem *ret_problem)
+bool store_policy_is_awaited(int folder)
+{
+	return faccessat(folder, STORE_POLICY_AWAITED_FILE, F_OK, 0) == 0;
+}
+
+/** @param get  io_copies_load, or io_copies_read. */
+static enum qr_error load(int folder, typeof(io_copies_load) get, struct store_policy *ret_policy,
+			  struct store_problem *ret_problem)
 {
 	uint8_t bytes[BYTES_MAX + 1];
 	struct io_copy copy = {.bytes = bytes};
-	enum qr_error error = io_copies_load(directory->fd, &files, &copy, ret_problem);
+	enum qr_error error = get(folder, &files, &copy, ret_problem);
 
 	memset(ret_policy, 0, sizeof(*ret_policy));
 	if (error != QR_OK)
@@ -50,6 +56,18 @@ enum qr_error store_policy_load(struct store_directory *directory, struct store_
 	memcpy(ret_policy->text, bytes + STORE_POLICY_TEXT_AT,
 	       copy.size_bytes - STORE_POLICY_TEXT_AT);
 	return QR_OK;
+}
+
+enum qr_error store_policy_load(struct store_directory *directory, struct store_policy *ret_policy,
+				struct store_problem *ret_problem)
+{
+	return load(directory->fd, io_copies_load, ret_policy, ret_problem);
+}
+
+enum qr_error store_policy_read(int folder, struct store_policy *ret_policy,
+				struct store_problem *ret_problem)
+{
+	return load(folder, io_copies_read, ret_policy, ret_problem);
 }
 
 enum qr_error store_policy_save(struct store_directory *directory, struct store_policy *policy,

@@ -159,7 +159,8 @@ size_t dp_guard_finish_for_peer(struct dp_core *core, const struct dp_peer *peer
 	header.cluster =
 		wire_link_id(header.cluster, core->config.generation, peer->config.generation) ^
 		tag;
-	return core->edge.guard.security.policy.mode != SEAL_MODE_OFF
+	return core->edge.guard.security.policy.mode != SEAL_MODE_OFF ||
+			       core->edge.guard.security.seals_to_peers
 		       ? encrypt_for_peer(core, peer, &header, writer)
 		       : wire_finish(writer, &header);
 }
