@@ -69,19 +69,30 @@ static enum ctl_exit launch(const char *build_folder, struct words *words, char 
  * A data directory knows logs by number: quorate-log is given the names of the configured
  * ones, as "CLUSTER:LOG=FIRST-GROUP+PARTITIONS,...". Without a configuration it does without.
  */
+/* control/recovery/backup/names.h describes the list. */
+static void add_log(char **list, const struct dp_log_config *log)
+{
+	unsigned row_count = QR_SETTING_COUNT;
+
+	while (row_count != 0 && log->settings.values[row_count - 1] == 0)
+		row_count--;
+	ctl_heap_add(list, "%s=%u+%u:%llu:%llu", log->name, log->first_group, log->partitions,
+		     (unsigned long long)log->replicas, (unsigned long long)log->standby);
+	for (unsigned row = 0; row < row_count; row++)
+		ctl_heap_add(list, ":%llu", (unsigned long long)log->settings.values[row]);
+	ctl_heap_add(list, ",");
+}
+
 void ctl_launch_pass_names(const struct ctl_options *options)
 {
 	struct dp_config *config = ctl_target_peek_config(&options->target);
 	char *list = NULL;
 
 	if (config != NULL) {
-		for (uint32_t i = 0; i < config->log_count; i++) {
-			const struct dp_log_config *log = &config->logs[i];
-
-			ctl_heap_add(&list, "%s%s%s=%u+%u", i == 0 ? config->cluster : "",
-				     i == 0 ? ":" : ",", log->name, log->first_group,
-				     log->partitions);
-		}
+		ctl_heap_add(&list, "%s:", config->cluster);
+		add_log(&list, &config->control);
+		for (uint32_t i = 0; i < config->log_count; i++)
+			add_log(&list, &config->logs[i]);
 	}
 	if (list != NULL)
 		(void)setenv("QUORATE_NAMES", list, 1); // NOLINT(concurrency-mt-unsafe)

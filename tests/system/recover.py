@@ -207,7 +207,7 @@ def test_partial_backup(nodes):
   nodes.daemons.kill(1)
   nodes.stop(1)
   nodes.quorate("backup", nodes.data(1), "-o", file)
-  check("elsewhere: MISSING" in (said := recover(nodes, 1, file, "--yes", status=1)), said)
+  check("elsewhere/0: MISSING" in (said := recover(nodes, 1, file, "--yes", status=1)), said)
   check("1 missing log" in (said := recover(nodes, 1, file, "--dry-run", "--incomplete")), said)
 
 

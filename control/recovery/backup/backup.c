@@ -25,12 +25,15 @@
  */
 #include "storage/format/backup.h"
 #include "control/recovery/backup/backup.h"
+#include "control/recovery/backup/layout.h"
 #include "control/recovery/backup/recent.h"
 #include "control/recovery/tool.h"
 #include "storage/journal/journal.h"
 
 #include "consensus/base/search.h"
+#include "consensus/wire/level.h"
 #include "dataplane/host/clock.h"
+#include "storage/io/level.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -341,6 +344,29 @@ static void warn_of_absent_partitions(void)
 	}
 }
 
+/** A log that was created during the backup is not missing from it, and nor is an unwanted group. */
+static bool is_row_wanted(const void *context, qr_group group)
+{
+	const struct tool_options *options = context;
+	uint32_t at = QR_SEARCH(stream.copies, stream.count, group, group);
+
+	if (at < stream.count && stream.copies[at].group == group)
+		return true;
+	return !options->group_given && (options->majority_lost || group < QR_CREATED_FIRST ||
+					 tool_names_has(&names, group));
+}
+
+/** The layouts come last, so that their settings are at least as new as the entries. */
+static void write_layouts(const struct tool_options *options, struct tool_output *output)
+{
+	if (options->majority_lost) {
+		for (uint32_t d = 0; d < options->operand_count; d++)
+			tool_layout_write(output, &directories[d], is_row_wanted, options);
+	} else if (store_level_load(&directories[0].directory) >= WIRE_LEVEL_0_6_0) {
+		tool_layout_write(output, &directories[0], is_row_wanted, options);
+	}
+}
+
 static bool back_up_all(const struct tool_options *options, struct tool_output *output)
 {
 	const struct store_identity *identity = &directories[0].identity;
@@ -368,6 +394,7 @@ static bool back_up_all(const struct tool_options *options, struct tool_output *
 			      "whole");
 		stream.point_ns = 0;
 	}
+	write_layouts(options, output);
 	write_trailer(output, identity->cluster);
 	print_copies(options);
 	if (sound && !options->group_given && !options->majority_lost)
@@ -441,7 +468,9 @@ static bool open_directories(const struct tool_options *options)
 			return false;
 		}
 	}
-	return true;
+	/* Otherwise the others only mend damage, and the chain proves their entries. */
+	return !options->majority_lost ||
+	       tool_layout_check_histories(directories, options->operand_count);
 }
 
 int tool_backup(const struct tool_options *options)

@@ -1,30 +1,21 @@
 /* Reads the names in names.h. A missing or damaged roster only leaves names out. */
 #include "control/recovery/backup/names.h"
 
-#include "consensus/base/crc.h"
 #include "consensus/wire/wire.h"
 #include "control/recovery/archive/catalog.h"
+#include "storage/io/roster.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
-/* docs/formats/log.md, "The roster". Its own reader locks and mends, so it cannot be used. */
-#define ROSTER_MAGIC 0x314c5251u
-#define ROSTER_CRC_AT 8u
-#define ROSTER_COUNTS_AT 24u
-#define ROSTER_HEADER_BYTES 32u
-#define ROSTER_LOG_BYTES 112u
-#define ROSTER_NAME_AT 48u
-#define ROSTER_RANGE_BYTES 8u
-#define ROSTER_BYTES_MAX ((size_t)512 * QR_PARTITIONS_MAX)
-
-static uint32_t get_u32(const uint8_t *at)
+struct store_roster *tool_names_scratch_roster(void)
 {
-	struct qr_reader reader = qr_reader_over(at, sizeof(uint32_t));
+	static struct store_roster_log logs[STORE_ROSTER_LOGS_MAX];
+	static struct store_roster_range closed[STORE_ROSTER_CLOSED_MAX];
+	static struct store_roster roster;
 
-	return qr_read_u32(&reader);
+	roster = (struct store_roster){.logs = logs, .closed = closed};
+	return &roster;
 }
 
 static const struct tool_name *find(const struct tool_names *names, qr_group group)
@@ -36,96 +27,95 @@ static const struct tool_name *find(const struct tool_names *names, qr_group gro
 	return NULL;
 }
 
-static void add(struct tool_names *names, qr_group group, const char *log, size_t log_bytes,
-		uint32_t partition)
+static void add(struct tool_names *names, qr_group group, const char *log, uint32_t partition)
 {
 	struct tool_name name = {.group = group};
 
-	(void)snprintf(name.text, sizeof(name.text), "%.*s/%u",
-		       (int)qr_earlier(log_bytes, STORE_ROSTER_NAME_MAX), log, partition);
+	(void)snprintf(name.text, sizeof(name.text), "%.*s/%u", STORE_ROSTER_NAME_MAX, log,
+		       partition);
 	archive_buffer_add(&names->partitions, &name, sizeof(name));
 }
 
-static bool parse_roster(struct tool_names *names, const uint8_t *bytes, size_t size_bytes)
+/** Returns the number after a separator, or 0 if that separator does not follow. */
+static uint64_t take_number(char **at, char separator)
 {
-	const uint8_t *at = bytes + ROSTER_HEADER_BYTES;
-	size_t log_count = get_u32(bytes + ROSTER_COUNTS_AT);
-	size_t ranges_bytes =
-		(size_t)get_u32(bytes + ROSTER_COUNTS_AT + sizeof(uint32_t)) * ROSTER_RANGE_BYTES;
+	return **at == separator ? strtoull(*at + 1, at, 10) : 0;
+}
 
-	if (get_u32(bytes) != ROSTER_MAGIC ||
-	    ROSTER_HEADER_BYTES + log_count * ROSTER_LOG_BYTES + ranges_bytes > size_bytes ||
-	    qr_crc32c_around(bytes, size_bytes, ROSTER_CRC_AT) != get_u32(bytes + ROSTER_CRC_AT))
-		return false;
-	for (; log_count != 0; log_count--, at += ROSTER_LOG_BYTES) {
-		add(names, get_u32(at), (const char *)at + ROSTER_NAME_AT, STORE_ROSTER_NAME_MAX,
-		    get_u32(at + sizeof(qr_group)));
+static void read_configured(struct tool_names *names, char *list)
+{
+	while (strchr(list, '=') != NULL) {
+		int length = (int)strcspn(list, "=");
+		struct tool_configured log = {0};
+
+		(void)snprintf(log.name, sizeof(log.name), "%.*s", length, list);
+		list += length;
+		log.first_group = (qr_group)take_number(&list, '=');
+		log.partitions = (uint32_t)qr_earlier(take_number(&list, '+'), QR_PARTITIONS_MAX);
+		log.replicas = take_number(&list, ':');
+		log.standby = take_number(&list, ':');
+		for (unsigned row = 0; row < QR_SETTING_COUNT; row++)
+			log.settings.values[row] = take_number(&list, ':');
+		archive_buffer_add(&names->configured, &log, sizeof(log));
+		list += *list == ',';
 	}
-	archive_buffer_add(&names->deleted, at, ranges_bytes);
-	return true;
 }
 
-static bool read_roster(struct tool_names *names, int folder, const char *file)
+void tool_names_init_from(struct tool_names *ret_names, const struct store_roster *roster,
+			  uint64_t cluster)
 {
-	int fd = openat(folder, file, O_RDONLY | O_CLOEXEC);
-	uint8_t *bytes = fd >= 0 ? malloc(ROSTER_BYTES_MAX) : NULL;
-	ssize_t size = bytes != NULL ? read(fd, bytes, ROSTER_BYTES_MAX) : -1;
-	bool is_read =
-		size >= (ssize_t)ROSTER_HEADER_BYTES && parse_roster(names, bytes, (size_t)size);
+	char *configured = secure_getenv("QUORATE_NAMES");
+	char *colon = configured != NULL ? strchr(configured, ':') : NULL;
+	char name[STORE_ROSTER_NAME_MAX + 1] = "";
 
-	if (fd >= 0)
-		(void)close(fd);
-	free(bytes);
-	return is_read;
-}
-
-static void add_configured(struct tool_names *names, const char *list)
-{
-	while (list != NULL && strchr(list, '=') != NULL) {
-		size_t length = strcspn(list, "=");
-		char *end;
-		qr_group first = (qr_group)strtoul(list + length + 1, &end, 10);
-		uint64_t count = *end == '+' ? strtoul(end + 1, &end, 10) : 0;
-
-		for (uint32_t p = 0; p < qr_earlier(count, QR_PARTITIONS_MAX); p++) {
-			if (find(names, first + p) == NULL)
-				add(names, first + p, list, length, p);
+	*ret_names = (struct tool_names){0};
+	if (colon != NULL)
+		(void)snprintf(name, sizeof(name), "%.*s", (int)(colon - configured), configured);
+	if (colon != NULL &&
+	    wire_cluster_id(name) == cluster) /* The file may be another cluster's. */
+		read_configured(ret_names, colon + 1);
+	for (uint32_t l = 0; l < roster->log_count; l++)
+		add(ret_names, roster->logs[l].group, roster->logs[l].name,
+		    roster->logs[l].partition);
+	archive_buffer_add(&ret_names->deleted, roster->closed,
+			   roster->closed_count * sizeof(roster->closed[0]));
+	TOOL_EACH (const struct tool_configured, log, ret_names->configured) {
+		for (uint32_t p = 0; log->first_group != 0 && p < log->partitions; p++) {
+			if (store_roster_log_of(roster, log->first_group + p) == NULL)
+				add(ret_names, log->first_group + p, log->name, p);
 		}
-		list = *end == ',' ? end + 1 : NULL;
 	}
 }
 
 void tool_names_init(struct tool_names *ret_names, int folder, uint64_t cluster)
 {
-	const char *configured = secure_getenv("QUORATE_NAMES");
-	const char *colon = configured != NULL ? strchr(configured, ':') : NULL;
-	char name[STORE_ROSTER_NAME_MAX + 1] = "";
+	struct store_roster *roster = tool_names_scratch_roster();
+	struct store_problem ignored;
 
-	*ret_names = (struct tool_names){0};
-	if (!read_roster(ret_names, folder, "roster"))
-		(void)read_roster(ret_names, folder, "roster-2");
-	if (colon == NULL || (size_t)(colon - configured) >= sizeof(name))
-		return;
-	memcpy(name, configured, (size_t)(colon - configured));
-	if (wire_cluster_id(name) == cluster) /* The configuration may be another cluster's. */
-		add_configured(ret_names, colon + 1);
+	if (folder >= 0)
+		(void)!store_roster_read(folder, roster, &ignored);
+	tool_names_init_from(ret_names, roster, cluster);
 }
 
 void tool_names_fini(struct tool_names *names)
 {
 	archive_buffer_fini(&names->partitions);
 	archive_buffer_fini(&names->deleted);
+	archive_buffer_fini(&names->configured);
+}
+
+bool tool_names_has(const struct tool_names *names, qr_group group)
+{
+	return find(names, group) != NULL;
 }
 
 bool tool_names_is_deleted(const struct tool_names *names, qr_group group)
 {
-	for (size_t at = 0; at < names->deleted.size_bytes; at += ROSTER_RANGE_BYTES) {
-		const uint8_t *range = names->deleted.data + at;
+	const struct store_roster_ranges deleted = {
+		(const void *)names->deleted.data,
+		(uint32_t)(names->deleted.size_bytes / sizeof(struct store_roster_range))};
 
-		if (get_u32(range) <= group && group <= get_u32(range + sizeof(group)))
-			return true;
-	}
-	return false;
+	return store_roster_ranges_have(&deleted, group);
 }
 
 void tool_names_find(const struct tool_names *names, qr_group group, char ret_text[TOOL_NAME_BYTES])

@@ -1,4 +1,4 @@
-/* The partitions that a node's roster and the configuration know, for messages. */
+/* The partitions that a node's roster and the configuration know. */
 #ifndef CTL_RECOVERY_BACKUP_NAMES_H
 #define CTL_RECOVERY_BACKUP_NAMES_H
 
@@ -12,17 +12,34 @@ struct tool_name {
 	char text[TOOL_NAME_BYTES]; /* such as "events/0" */
 };
 
+/** A [log] section of the configuration, or its control log. */
+struct tool_configured {
+	char name[STORE_ROSTER_NAME_MAX + 1];
+	qr_group first_group;
+	uint32_t partitions;
+	qr_nodes replicas;
+	qr_nodes standby;
+	struct qr_log_settings settings;
+};
+
 struct tool_names {
 	struct archive_buffer partitions; /* of struct tool_name */
-	struct archive_buffer deleted;	  /* pairs of a first and a last group */
+	struct archive_buffer deleted;	  /* of struct store_roster_range */
+	struct archive_buffer configured; /* of struct tool_configured; the control log is first */
 };
 
 /**
- * `quorate` passes the configured logs in QUORATE_NAMES, as "CLUSTER:LOG=FIRST+PARTITIONS,...".
+ * `quorate` passes the configured logs in QUORATE_NAMES, as
+ * "CLUSTER:LOG=FIRST+PARTITIONS:REPLICAS:STANDBY:SETTING:...,...". Zeros at a log's end are omitted.
  * @param folder  a data directory, or -1.
  */
 void tool_names_init(struct tool_names *ret_names, int folder, uint64_t cluster);
+void tool_names_init_from(struct tool_names *ret_names, const struct store_roster *roster,
+			  uint64_t cluster);
 void tool_names_fini(struct tool_names *names);
+/** An empty roster with its room. The next call, and tool_names_init, use the same memory. */
+struct store_roster *tool_names_scratch_roster(void);
+bool tool_names_has(const struct tool_names *names, qr_group group);
 /** True if the roster says that the group's log was deleted. */
 bool tool_names_is_deleted(const struct tool_names *names, qr_group group);
 /** "events/0, " for a message; empty where the name is not known. */

@@ -32,7 +32,7 @@ struct appending {
 	struct store_prefix *last;
 };
 
-static qr_nodes voters_of(const struct tool_decree *decree, const struct tool_chosen *chosen)
+qr_nodes tool_decree_voters(const struct tool_decree *decree, const struct tool_chosen *chosen)
 {
 	qr_nodes left = decree->nodes & qr_configuration_members(&chosen->configuration);
 
@@ -87,14 +87,16 @@ static enum qr_error append(const struct appending *appending, enum qr_entry_kin
 	return error;
 }
 
-static enum qr_error append_voters(const struct appending *appending, qr_nodes voters)
+enum qr_error tool_decree_write_voters(struct tool_restored *restored, qr_nodes voters,
+				       uint64_t time_ns, struct store_prefix *last)
 {
+	const struct appending appending = {restored, time_ns, last};
 	const struct qr_configuration configuration = {.voters = voters};
 	uint8_t payload[STORE_CONFIGURATION_BYTES];
 
 	store_configuration_encode(payload, &configuration);
-	return append(appending, QR_ENTRY_CONFIGURATION, (struct qr_span){payload, sizeof(payload)},
-		      0);
+	return append(&appending, QR_ENTRY_CONFIGURATION,
+		      (struct qr_span){payload, sizeof(payload)}, 0);
 }
 
 /* ---- records of the control log ---- */
@@ -170,6 +172,7 @@ static enum qr_error append_records(const struct appending *appending,
 				    const struct tool_decree *decree)
 {
 	const struct tool_choice *choice = decree->choice;
+	const struct tool_placed *placed = (const void *)decree->placed.data;
 	struct store_chunk chunk = {.count = 1, .time_ns = appending->time_ns};
 	uint64_t gone = tool_choice_find(choice, CONTROL_GROUP)->session;
 	enum qr_error error = append_session(appending, gone, &chunk.session);
@@ -179,7 +182,14 @@ static enum qr_error append_records(const struct appending *appending,
 
 		if (chosen->group < QR_CREATED_FIRST)
 			continue;
-		error = append_hosts(appending, voters_of(decree, chosen), chosen->group, &chunk);
+		error = append_hosts(appending, tool_decree_voters(decree, chosen), chosen->group,
+				     &chunk);
+		chunk.sequence++;
+	}
+	for (size_t p = 0; p < decree->placed.size_bytes / sizeof(*placed) && error == QR_OK; p++) {
+		if (placed[p].hosts == 0)
+			continue;
+		error = append_hosts(appending, placed[p].hosts, placed[p].group, &chunk);
 		chunk.sequence++;
 	}
 	return error;
@@ -190,7 +200,8 @@ enum qr_error tool_decree_write(const struct tool_decree *decree, struct tool_re
 {
 	const struct appending appending = {restored, time_ns, last};
 	const struct tool_chosen *chosen = tool_choice_find(decree->choice, restored->group.group);
-	enum qr_error error = append_voters(&appending, voters_of(decree, chosen));
+	enum qr_error error = tool_decree_write_voters(restored, tool_decree_voters(decree, chosen),
+						       time_ns, last);
 
 	if (error == QR_OK && restored->group.group == CONTROL_GROUP)
 		error = append_records(&appending, decree);
@@ -213,6 +224,16 @@ enum qr_error tool_decree_write_added(struct tool_restored *restored, uint64_t t
 
 /* ---- for a person ---- */
 
+void tool_decree_print_empty(qr_group group, const char *name, qr_nodes voters)
+{
+	char text[NODES_TEXT_BYTES];
+
+	print_nodes(text, voters, " ");
+	(void)printf("group %u: %sITS RECORDS ARE LOST, if it had any: it starts empty, with the "
+		     "voters %s\n",
+		     group, name, text);
+}
+
 void tool_decree_print(const struct tool_decree *decree, qr_group group, const char *name,
 		       bool is_cut)
 {
@@ -231,7 +252,7 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group, const c
 				     : "then delete it, and create it again");
 		return;
 	}
-	print_nodes(text, voters_of(decree, chosen), " ");
+	print_nodes(text, tool_decree_voters(decree, chosen), " ");
 	(void)printf("group %u: %sWITHOUT A VOTE, ITS VOTERS ARE NOW %s; ", group, name, text);
 	print_nodes(text, missing, " ");
 	if (qr_configuration_has_quorum(before, chosen->nodes)) {

@@ -6,6 +6,7 @@
 #include "control/recovery/backup/names.h"
 #include "control/recovery/backup/offloaded.h"
 #include "control/recovery/restore/decree.h"
+#include "control/recovery/restore/layout.h"
 #include "control/recovery/restore/settle.h"
 #include "control/recovery/restore/unfinished.h"
 
@@ -19,10 +20,12 @@ struct copy {
 	struct tool_restored restored;
 	struct tool_kept kept;
 	struct tool_settlement settlement;
-	qr_nodes members;  /* from an archive: all that its restored part names */
-	qr_nodes latest;   /* its members at the end of the source */
-	bool is_discarded; /* this node needs no files of it */
-	bool is_deleted;   /* during a backup */
+	qr_nodes members;      /* from an archive: all that its restored part names */
+	qr_nodes latest;       /* its members at the end of the source */
+	qr_index latest_index; /* of the entry that names `latest` */
+	qr_nodes earlier;      /* all its members before that entry */
+	bool is_discarded;     /* this node needs no files of it */
+	bool is_deleted;       /* during a backup */
 };
 
 struct restore {
@@ -38,6 +41,7 @@ struct restore {
 	struct tool_offloaded offloaded; /* for the check of backups; without an archive: none */
 	bool is_copy;			 /* the restored logs cannot read the source's archive */
 	struct tool_names names;
+	struct tool_layout layout;
 	uint32_t missing_logs;		   /* of which the source has nothing */
 	uint32_t outdated_groups;	   /* of which the survivors' archive has more */
 	uint32_t left_groups;		   /* that come from a former member */
@@ -63,6 +67,11 @@ void tool_restore_add_copy(struct restore *restore, uint32_t at, const struct co
 /** Take the source's next item. */
 QR_MUST_USE enum qr_error tool_restore_take(struct restore *restore, struct store_backup_item *item,
 					    uint8_t *bytes);
+
+/** Write a file durably. Errors: QR_IO. */
+QR_MUST_USE enum qr_error tool_restore_write_text(struct restore *restore, int folder,
+						  const char *name, const void *text,
+						  size_t size_bytes);
 
 /* ---- archived.c ---- */
 

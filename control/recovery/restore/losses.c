@@ -5,9 +5,7 @@
 
 #include "consensus/base/search.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
-#include <unistd.h>
 
 /** Read all offloaded records that the backup lacks. */
 static enum qr_error verify_offloaded(struct restore *restore, const struct copy *copy,
@@ -66,6 +64,8 @@ static void find_missing_created_logs(struct restore *restore)
 		while (found < event->count && find_copy(restore, event->first + found) != NULL)
 			found++;
 		if (found < event->count && event->first >= QR_CREATED_FIRST &&
+		    !tool_names_has(&restore->names, event->first + found) &&
+		    !tool_names_is_deleted(&restore->names, event->first) &&
 		    tool_event_creates_lasting_log(&restore->plan.events, event))
 			note_missing(restore, event->name);
 	}
@@ -109,20 +109,14 @@ static void compare_with_archive(struct restore *restore)
 
 static void find_missing_logs(struct restore *restore)
 {
-	const char *survivor = restore->options->survivor;
-	int folder = survivor != NULL ? open(survivor, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-
-	tool_names_init(&restore->names, folder, restore->cluster);
+	tool_names_init_from(&restore->names, &restore->layout.roster, restore->cluster);
 	TOOL_EACH (const struct tool_name, name, restore->names.partitions) {
 		if (find_copy(restore, name->group) == NULL)
 			note_missing(restore, name->text);
 	}
-	if (folder < 0) {
-		find_missing_created_logs(restore);
-		return;
-	}
-	(void)close(folder);
-	compare_with_archive(restore);
+	find_missing_created_logs(restore);
+	if (restore->options->survivor != NULL)
+		compare_with_archive(restore);
 }
 
 /** The earlier backup has such a log without its close, so resolvers cannot learn its votes. */

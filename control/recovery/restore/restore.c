@@ -145,8 +145,12 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 	enum qr_error error = tool_whole_take(&restore->whole, item, bytes, &restore->problem);
 	qr_nodes members = tool_choice_members(item, bytes);
 
-	if (members != 0)
+	if (members != 0) {
+		copy->earlier |= copy->latest;
 		copy->latest = members;
+		copy->latest_index = item->kind == STORE_BACKUP_ENTRY ? item->entry.index
+								      : item->snapshot.base.index;
+	}
 	if (item->kind == STORE_BACKUP_ENTRY && copy->chosen != NULL &&
 	    item->entry.index == copy->chosen->settled &&
 	    store_entry_digest(bytes) != copy->chosen->settled_chain)
@@ -186,6 +190,9 @@ enum qr_error tool_restore_take(struct restore *restore, struct store_backup_ite
 		restore->begun_ns[restore->backup] = item->header.time_ns;
 		if (restore->whole.begun_ns < item->header.time_ns)
 			restore->whole.begun_ns = item->header.time_ns;
+		restore->layout.node = item->header.node;
+	} else if (item->kind == STORE_BACKUP_LAYOUT) {
+		error = tool_layout_take(restore, &item->layout, bytes);
 	} else if (item->kind == STORE_BACKUP_TRAILER) {
 		restore->point_ns[restore->backup] = item->trailer.point_ns;
 	} else if (item->kind == STORE_BACKUP_GROUP) {
@@ -230,7 +237,7 @@ static enum qr_error take_all(struct restore *restore)
 		return store_problem_set(&restore->problem, QR_CONFIG, "%.120s has no group %u",
 					 restore->input.name, options->group);
 	}
-	return QR_OK;
+	return tool_layout_check_sources(restore);
 }
 
 /* ---- the ends of the logs ---- */
@@ -320,7 +327,8 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 		return wrote(restore, copy, error);
 	restore->mark += restored->chain;
 	tool_names_find(&restore->names, copy->group, name);
-	if (error == QR_OK && restored->decree != NULL) {
+	if (error == QR_OK && restored->decree != NULL &&
+	    !tool_hosts_is_missing(restore, copy->group)) {
 		tool_decree_print(restored->decree, copy->group, name,
 				  log->cut.cause != DP_CUT_NONE);
 	}
@@ -378,12 +386,18 @@ static enum qr_error run(struct restore *restore, const char *folder)
 		error = tool_whole_judge(&restore->whole, &restore->problem);
 	if (error == QR_OK)
 		error = tool_losses_judge(restore);
+	if (error == QR_OK)
+		error = tool_layout_check_file(restore);
+	if (error == QR_OK)
+		tool_hosts_place(restore);
 	for (struct copy *copy = restore->copies; copy != restore->copies + restore->count;
 	     copy++) {
 		if (error == QR_OK && restore->directory != NULL && !copy->is_discarded)
 			error = end_group(restore, copy, dp_cut_find_log(cut, copy->group));
 		tool_restored_close(&copy->restored);
 	}
+	if (error == QR_OK && restore->directory != NULL)
+		error = tool_hosts_begin_missing(restore);
 	(void)fflush(stdout); /* a refusal follows its causes */
 	return error;
 }
@@ -401,8 +415,8 @@ static int check(struct restore *restore)
 	return TOOL_OK;
 }
 
-static enum qr_error write_text(struct restore *restore, int folder, const char *name,
-				const void *text, size_t size_bytes)
+enum qr_error tool_restore_write_text(struct restore *restore, int folder, const char *name,
+				      const void *text, size_t size_bytes)
 {
 	int fd = openat(folder, name, O_WRONLY | O_CREAT | O_TRUNC | O_SYNC | O_CLOEXEC, 0640);
 	enum qr_error error = QR_OK;
@@ -423,12 +437,12 @@ static enum qr_error write_mark(struct restore *restore, int folder)
 	char text[sizeof("0123456789abcdef\n")];
 
 	(void)snprintf(text, sizeof(text), "%016llx\n", restore->mark | 1);
-	return write_text(restore, folder, MARK_NAME, text, strlen(text));
+	return tool_restore_write_text(restore, folder, MARK_NAME, text, strlen(text));
 }
 
 /**
  * The node refuses a configuration that contradicts this list (dataplane/quorated/sections.c).
- * Backups have no names, and an empty list makes the node ask its peers instead.
+ * Old backups have no names, and an empty list makes the node ask its peers instead.
  */
 static enum qr_error write_sections(struct restore *restore, int folder)
 {
@@ -437,6 +451,9 @@ static enum qr_error write_sections(struct restore *restore, int folder)
 
 	if (restore->options->log != NULL)
 		return QR_OK;
+	if (restore->layout.sections.size_bytes != 0)
+		archive_buffer_add(&text, restore->layout.sections.data,
+				   restore->layout.sections.size_bytes - 1);
 	TOOL_EACH (const struct tool_planned, log, restore->plan.logs) {
 		const struct archive_row *row = &log->row;
 		const struct tool_planned *next = tool_plan_find(&restore->plan, row->group + 1);
@@ -450,7 +467,8 @@ static enum qr_error write_sections(struct restore *restore, int folder)
 		(void)snprintf(section.name, sizeof(section.name), "%s", row->name);
 		archive_buffer_add(&text, line, store_section_print(&section, line));
 	}
-	error = write_text(restore, folder, STORE_SECTIONS_NAME, text.data, text.size_bytes);
+	error = tool_restore_write_text(restore, folder, STORE_SECTIONS_NAME, text.data,
+					text.size_bytes);
 	archive_buffer_fini(&text);
 	return error;
 }
@@ -461,6 +479,7 @@ static enum qr_error write_history(struct restore *restore, struct store_directo
 	const struct copy *first = restore->copies;
 	struct qr_history history = {restore->mark | 1, .begun_ns = tool_wall_ns(),
 				     .flags = QR_HISTORY_OPEN};
+	enum qr_error error;
 
 	if (restore->options->log != NULL)
 		return QR_OK; /* The groups move into a directory that has a history. */
@@ -475,7 +494,8 @@ static enum qr_error write_history(struct restore *restore, struct store_directo
 	if (history.origin != 0 && restore->count != 0 && first->group == 0 &&
 	    first->end.last.offset != 0)
 		history.flags |= QR_HISTORY_GOVERNED;
-	return store_history_save(directory, &history, &restore->problem);
+	error = tool_layout_save(restore, directory, (history.flags & QR_HISTORY_GOVERNED) != 0);
+	return error == QR_OK ? store_history_save(directory, &history, &restore->problem) : error;
 }
 
 /** Into a directory that is there for it. */
@@ -493,8 +513,8 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 		error = write_mark(restore, directory->fd);
 	(void)unlinkat(directory->fd, REVOCATIONS_NAME, 0); /* of an interrupted restore */
 	if (error == QR_OK && restore->revocations != NULL) {
-		error = write_text(restore, directory->fd, REVOCATIONS_NAME, restore->revocations,
-				   strlen(restore->revocations));
+		error = tool_restore_write_text(restore, directory->fd, REVOCATIONS_NAME,
+						restore->revocations, strlen(restore->revocations));
 	}
 	if (error == QR_OK)
 		error = write_sections(restore, directory->fd);
@@ -522,6 +542,7 @@ static int restore_into(struct restore *restore, const char *path)
 			(void)unlinkat(directory.fd, MARK_NAME, 0);
 			(void)unlinkat(directory.fd, REVOCATIONS_NAME, 0);
 			(void)unlinkat(directory.fd, STORE_SECTIONS_NAME, 0);
+			tool_layout_remove(directory.fd);
 			store_directory_discard(&directory);
 			if (!was_there)
 				(void)rmdir(path);
@@ -552,7 +573,7 @@ static bool choose(struct restore *restore)
 	bool chooses =
 		options->archive == NULL && (restore->backup_count > 1 || options->members != 0);
 
-	restore->decree = (struct tool_decree){options->members, &restore->choice};
+	restore->decree = (struct tool_decree){options->members, .choice = &restore->choice};
 	for (uint32_t i = 0; chooses && i < restore->backup_count; i++) {
 		if (strcmp(options->operands[i], "-") != 0)
 			continue;

@@ -1,0 +1,257 @@
+/*
+ * Merges the layouts of a restore's backups, compares them with the configuration, and writes them
+ * into the new directory. The restored logs then serve without a control daemon.
+ *
+ * A crash leaves some of these files in a directory without an identity, and the next restore
+ * removes them.
+ */
+#include "control/recovery/restore/internal.h"
+
+#include "consensus/seal/policy.h"
+#include "storage/format/policy.h"
+#include "storage/io/policy.h"
+#include "storage/io/roster.h"
+#include "storage/io/section.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* ---- merging ---- */
+
+static enum qr_error take_roster(struct restore *restore, struct qr_span bytes)
+{
+	static struct store_roster_log logs[2][STORE_ROSTER_LOGS_MAX];
+	static struct store_roster_range closed[2][STORE_ROSTER_CLOSED_MAX];
+	struct tool_layout *layout = &restore->layout;
+	unsigned spare = layout->roster.logs == logs[0];
+	struct store_roster other = {.logs = logs[spare], .closed = closed[spare]};
+
+	if (!store_roster_decode(bytes, &other)) {
+		return store_problem_set(&restore->problem, QR_MALFORMED,
+					 "%.120s: this release cannot read its list of logs: use "
+					 "the release that wrote it",
+					 restore->input.name);
+	}
+	/* Between settings of revision 0, the first roster wins, so that must be the newest. */
+	if (!layout->has_roster ||
+	    store_roster_version(&other) > store_roster_version(&layout->roster)) {
+		const struct store_roster older = layout->roster;
+
+		layout->roster = other;
+		other = older;
+	}
+	layout->has_roster = true;
+	if (store_roster_merge(&layout->roster, &other))
+		return QR_OK;
+	return store_problem_set(
+		&restore->problem, QR_TOO_LARGE,
+		"the backups name more than %u partitions: use backups of the same time",
+		STORE_ROSTER_LOGS_MAX);
+}
+
+enum qr_error tool_layout_take(struct restore *restore, const struct store_backup_layout *item,
+			       const uint8_t *bytes)
+{
+	struct tool_layout *layout = &restore->layout;
+	const struct qr_span roster = {bytes + STORE_BACKUP_BLOCK_BYTES, item->roster_bytes};
+	/* A survivor keeps its own sections. Otherwise the newest backup has the values in force. */
+	bool is_own = restore->options->survivor != NULL && layout->node == restore->options->node;
+	uint64_t rank = is_own ? UINT64_MAX : restore->begun_ns[restore->backup];
+
+	layout->sources[restore->backup].node = layout->node;
+	layout->sources[restore->backup].history = item->history;
+	if (item->mode != STORE_BACKUP_MODE_UNKNOWN) {
+		layout->has_mode = true;
+		layout->mode = (uint32_t)qr_later(layout->mode, item->mode);
+	}
+	if (item->sections_bytes != 0 && rank >= layout->sections_rank) {
+		layout->sections_rank = rank;
+		layout->sections.size_bytes = 0;
+		archive_buffer_add(&layout->sections, roster.data + roster.size_bytes,
+				   item->sections_bytes);
+		archive_buffer_add(&layout->sections, "", 1);
+	}
+	return roster.size_bytes != 0 ? take_roster(restore, roster) : QR_OK;
+}
+
+/* ---- histories ---- */
+
+/** True if backup `old` is of an earlier history than backup `new`. */
+static bool is_superseded(const struct restore *restore, uint32_t old, uint32_t new)
+{
+	const struct qr_history *earlier = &restore->layout.sources[old].history;
+	const struct qr_history *later = &restore->layout.sources[new].history;
+
+	if (restore->layout.sources[new].node == 0)
+		return false;
+	if (restore->layout.sources[old].node == 0) /* Only its time tells. */
+		return later->origin != 0 && restore->begun_ns[old] < later->begun_ns;
+	return !qr_history_fits(earlier, later) && earlier->begun_ns <= later->begun_ns;
+}
+
+enum qr_error tool_layout_check_sources(struct restore *restore)
+{
+	const struct tool_layout *layout = &restore->layout;
+
+	for (uint32_t pair = 0; pair < restore->backup_count * restore->backup_count; pair++) {
+		uint32_t old = pair / restore->backup_count;
+		uint32_t new = pair % restore->backup_count;
+
+		if (old == new || !is_superseded(restore, old, new))
+			continue;
+		if (restore->options->survivor == NULL) {
+			return store_problem_set(&restore->problem, QR_FOREIGN,
+						 "%.80s is of an earlier history than %.80s, so "
+						 "their logs cannot be combined: leave one out",
+						 restore->options->operands[old],
+						 restore->options->operands[new]);
+		}
+		return store_problem_set(
+			&restore->problem, QR_FOREIGN,
+			"node %u has another history than node %u, which was recovered or founded "
+			"later, so their logs cannot be combined: leave node %u out of --survivors",
+			layout->sources[old].node, layout->sources[new].node,
+			layout->sources[old].node);
+	}
+	return QR_OK;
+}
+
+/* ---- the configuration ---- */
+
+static bool has_moved(const char *sections, const struct tool_configured *log)
+{
+	for (const char *line = sections; *line != '\0'; line += *line == '\n') {
+		struct store_section section;
+
+		if (store_section_parse(line, &section) && !section.is_removed &&
+		    strcmp(section.name, log->name) == 0)
+			return section.first_group != log->first_group;
+		line += strcspn(line, "\n");
+	}
+	return false;
+}
+
+/** How much a setting keeps. Higher is more, and a setting without effect keeps everything. */
+static uint64_t keeps(const struct qr_log_settings *settings, unsigned row)
+{
+	uint64_t value = settings->values[row];
+	bool compacts = settings->compaction != QR_COMPACTION_OFF;
+
+	if (row == QR_ROW_retention_bytes || row == QR_ROW_retention_age_ms)
+		return value == 0 || settings->compaction == QR_COMPACTION_ON ? UINT64_MAX : value;
+	if (row == QR_ROW_compaction)
+		return !compacts;
+	if (row == QR_ROW_compact_after_ms)
+		return compacts ? value : UINT64_MAX;
+	if (row == QR_ROW_tombstone_age_ms && compacts)
+		return value != 0 ? value : (uint64_t)24 * 3600 * 1000;
+	return UINT64_MAX;
+}
+
+/** Print the settings by which the file would delete records that the source kept. */
+static bool keeps_less(const struct tool_layout *layout, const struct tool_configured *log)
+{
+	const struct store_roster_log *row = store_roster_log_of(&layout->roster, log->first_group);
+	struct qr_log_settings wanted = log->settings;
+	struct qr_log_settings in_force;
+	bool is_less = false;
+
+	if (!store_section_find_settings((const char *)layout->sections.data, log->first_group,
+					 &in_force))
+		return false;
+	if (row != NULL) {
+		wanted = qr_settings_resolve(row->settings, &wanted);
+		in_force = qr_settings_resolve(row->settings, &in_force);
+	}
+	for (unsigned s = 0; s < QR_SETTING_COUNT; s++) {
+		/* A change of `compaction` can give an unchanged setting its effect. */
+		unsigned named = wanted.values[s] != in_force.values[s] ? s : QR_ROW_compaction;
+		const struct qr_setting *setting = &qr_settings[named];
+		uint64_t value = in_force.values[named];
+
+		if (keeps(&wanted, s) >= keeps(&in_force, s))
+			continue;
+		(void)printf("[log %s] WOULD DELETE RECORDS that the cluster kept. It had %s = ",
+			     log->name, setting->key);
+		if (setting->words != NULL) {
+			(void)printf("%s\n", setting->words[qr_earlier(value, setting->max)]);
+		} else {
+			(void)printf("%" PRIu64 "%s\n", value,
+				     value == 0 || named == QR_ROW_retention_bytes ? "" : "ms");
+		}
+		is_less = true;
+	}
+	return is_less;
+}
+
+enum qr_error tool_layout_check_file(struct restore *restore)
+{
+	const struct tool_options *options = restore->options;
+	const struct tool_layout *layout = &restore->layout;
+	bool is_less = false;
+
+	if (layout->sections.size_bytes == 0 || options->group_given)
+		return QR_OK;
+	TOOL_EACH (const struct tool_configured, log, restore->names.configured) {
+		if (has_moved((const char *)layout->sections.data, log)) {
+			return store_problem_set(
+				&restore->problem, QR_CONFIG,
+				"[log %s] has moved in the configuration, and would get another "
+				"log's records: put the sections and their `partitions` back as "
+				"they were",
+				log->name);
+		}
+	}
+	TOOL_EACH (const struct tool_configured, log, restore->names.configured)
+		is_less |= log->first_group != 0 && keeps_less(layout, log);
+	if (!is_less || options->incomplete)
+		return QR_OK;
+	return store_problem_set(&restore->problem, QR_CONFLICT,
+				 "the configuration keeps less than the cluster did: put those "
+				 "values into it, or give the records up with --incomplete");
+}
+
+/* ---- writing ---- */
+
+void tool_layout_remove(int folder)
+{
+	static const char *const names[] = {"roster", "roster-2", STORE_POLICY_FILE,
+					    STORE_POLICY_FILE "-2", STORE_POLICY_AWAITED_FILE};
+
+	for (size_t n = 0; n < sizeof(names) / sizeof(names[0]); n++)
+		(void)unlinkat(folder, names[n], 0);
+}
+
+/** Revocations name offsets of the source's control log, so only the mode is kept. */
+static enum qr_error save_mode(struct restore *restore, struct store_directory *directory,
+			       bool is_governed)
+{
+	static struct store_policy policy;
+
+	if (!restore->layout.has_mode && is_governed)
+		return tool_restore_write_text(restore, directory->fd, STORE_POLICY_AWAITED_FILE,
+					       "", 0);
+	if (restore->layout.mode == SEAL_MODE_OFF)
+		return QR_OK;
+	(void)snprintf(policy.text, sizeof(policy.text), "%s 0",
+		       seal_mode_name((enum seal_mode)restore->layout.mode));
+	return store_policy_save(directory, &policy, &restore->problem);
+}
+
+enum qr_error tool_layout_save(struct restore *restore, struct store_directory *directory,
+			       bool is_governed)
+{
+	struct store_roster *roster = &restore->layout.roster;
+	enum qr_error error;
+
+	tool_layout_remove(directory->fd);
+	error = save_mode(restore, directory, is_governed);
+	if (error != QR_OK || !restore->layout.has_roster || restore->options->group_given)
+		return error;
+	/* The layout's version and the archive's timeline begin anew with the history. */
+	roster->serial = 0;
+	roster->timeline = 0;
+	roster->lost_below = 0;
+	return store_roster_save(directory, roster, &restore->problem);
+}

@@ -1,0 +1,154 @@
+#!/usr/bin/env python3
+"""Names, settings, history and security mode travel in backups and in the survivors' exchange."""
+
+import contextlib
+import glob
+import os
+import pathlib
+import subprocess
+
+import tap  # first: it makes scripts/ importable
+import controld
+import restoring
+from cluster import wait_for
+from keys import serves_strangers
+from recover import append, halt, read, recover
+from tap import check, equal
+
+LOGS = ("demo:retention_bytes=64M", "other")
+
+
+@contextlib.contextmanager
+def running(control="1,2,3", **options):
+  with tap.small_cluster({"dataplane": {"link": "host"}, "control": {"nodes": control}}, **options) as nodes, controld.Daemons(nodes) as daemons:
+    nodes.start()
+    daemons.start()
+    daemons.wait_ready()
+    nodes.daemons = daemons
+    yield nodes
+
+
+def back_up(nodes, node, name):
+  file = f"{nodes.directory}/{name}.backup"
+  nodes.quorate("backup", nodes.data(node), "-o", file)
+  return file
+
+
+def edited(nodes, *pairs):
+  """The options for a copy of the configuration in which each pair's first text has become its second."""
+  text = pathlib.Path(nodes.config).read_text()
+  for old, new in pairs:
+    check(old in text, f"the file lacks {old}")
+    text = text.replace(old, new)
+  path = pathlib.Path(nodes.directory, "edited.ini")
+  path.write_text(text)
+  return "--config", str(path)
+
+
+def test_without_daemons():
+  """Restored logs serve without daemons, a missing one serves empty, and a file that moves a log or keeps less is refused"""
+  with running(logs=LOGS) as nodes:
+    nodes.quorate("log", "create", "orders")
+    nodes.quorate("log", "create", "elsewhere", "--nodes", "2,3")
+    append(nodes, "orders", "kept")
+    append(nodes, "elsewhere", "lost")
+    nodes.wait_converged("orders")
+    wait_for(lambda: b"elsewhere" in pathlib.Path(nodes.data(1), "roster").read_bytes(), 60, "node 1 knows all logs")
+    file = back_up(nodes, 1, "first")
+    halt(nodes, nodes.daemons, 1, 2, 3)
+    check("elsewhere/0: MISSING" in (said := recover(nodes, 1, file, "--yes", status=1)), said)
+    swapped = edited(nodes, ("[log demo]", "[log first]"), ("[log other]", "[log demo]"))
+    check("[log demo] has moved" in (said := recover(nodes, 1, file, "--yes", "--incomplete", *swapped, status=1)), said)
+    for node in nodes.nodes:
+      check("elsewhere/0, ITS RECORDS ARE LOST" in (said := recover(nodes, node, file, "--yes", "--incomplete")), said)
+    replaced = edited(nodes, ("[log other]", "[log scratch]"))
+    done = subprocess.run([nodes.binary("quorated"), *replaced, "--node", "1"], capture_output=True, timeout=60, check=False)
+    check(done.returncode != 0 and b"other" in done.stderr, done.stderr.decode())
+    nodes.start()
+    append(nodes, "elsewhere", "new")
+    equal([read(nodes, "orders"), read(nodes, "elsewhere")], [["kept"], ["new"]], "the created logs")
+    nodes.daemons.start()
+    nodes.daemons.wait_ready()
+    nodes.wait_healthy()
+    again = back_up(nodes, 2, "second")
+    halt(nodes, nodes.daemons, 2)
+    check("earlier history" in (said := recover(nodes, 2, again, file, "--dry-run", status=1)), said)
+    said = recover(nodes, 2, again, "--yes", *edited(nodes, ("64M", "1M")), status=1)
+    check(f"[log demo] WOULD DELETE RECORDS that the cluster kept. It had retention_bytes = {64 << 20}" in said, said)
+    recover(nodes, 2, again, "--dry-run", *edited(nodes, ("64M", "1G")))
+
+
+def test_roster_ahead():
+  """A node keeps its restored replica although the backup's roster no longer names it as a host"""
+  with running() as nodes:
+    nodes.quorate("log", "create", "orders", "--nodes", "1")
+    append(nodes, "orders", "kept")
+    file = back_up(nodes, 1, "early")
+    folder = max(glob.glob(f"{nodes.data(1)}/group-*"))
+    nodes.quorate("member", "replace", "orders", "1", "2")
+    wait_for(lambda: not os.path.exists(folder), 60, "the move ends")
+    later = back_up(nodes, 1, "later")
+    halt(nodes, nodes.daemons, 1, 2, 3)
+    for node in nodes.nodes:
+      recover(nodes, node, file, later, "--yes")
+    nodes.start()
+    equal(read(nodes, "orders"), ["kept"], "the log")
+
+
+def test_survivor_without_logs():
+  """A survivor that had neither the control log nor some other logs serves all of them, and never joins an earlier history"""
+  with running(control="1", logs=("demo:replicas=1",)) as nodes:
+    nodes.quorate("log", "create", "orders", "--nodes", "2,3")
+    nodes.quorate("log", "create", "elsewhere", "--nodes", "1")
+    append(nodes, "orders", "old")
+    wait_for(lambda: b"elsewhere" in pathlib.Path(nodes.data(3), "roster").read_bytes(), 60, "node 3 knows all logs")
+    halt(nodes, nodes.daemons, 1, 2, 3)
+    said = recover(nodes, 3, "--survivors", "3", "--yes", "--incomplete")
+    for log in ("_control", "demo/0", "elsewhere/0"):
+      check(f"{log}, ITS RECORDS ARE LOST" in said, said)
+    nodes.start(3)
+    for log in ("demo", "elsewhere", "orders"):
+      append(nodes, log, "new")
+    nodes.daemons.start(3)
+    nodes.daemons.wait_ready(3)
+    halt(nodes, nodes.daemons, 3)
+    with nodes.popen("recover", "--node", "2", "--survivors", "2,3", "--yes", stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as other:
+      try:
+        check("leave node 2 out" in (said := recover(nodes, 3, "--survivors", "2,3", "--yes", "--incomplete", status=1)), said)
+        equal(other.wait(60), 1, "the status on node 2")
+      finally:
+        other.kill()
+    nodes.start(3)
+    equal([read(nodes, log) for log in ("demo", "elsewhere", "orders")], [["new"], ["new"], ["old", "new"]], "the logs")
+
+
+def restore_and_start(nodes, file):
+  halt(nodes, nodes.daemons, *nodes.nodes)
+  for node in nodes.nodes:
+    restoring.wipe(nodes, node)
+    recover(nodes, node, file, "--yes")
+  nodes.start()
+  equal(read(nodes, "demo"), ["salary"], "the log, read with the key")
+
+
+def test_mode():
+  """A secured cluster stays secured, and one without a recorded mode requires credentials until its daemons run"""
+  with running(control="1,2", nodes=2, security="key") as nodes:
+    nodes.quorate("log", "create", "orders")
+    append(nodes, "demo", "salary")
+    for name in ("formats", "formats-2"):  # Without a confirmed level, a backup is like those of 0.5.0.
+      os.remove(f"{nodes.data(1)}/{name}")
+    check(b"QRY1" not in pathlib.Path(old := back_up(nodes, 1, "old")).read_bytes(), "the backup has a layout")
+    restore_and_start(nodes, old)
+    check(not serves_strangers(nodes, 1), "a stranger reads before the mode is known")
+    for node in nodes.nodes:  # The first node must stay in touch with the second, which still requires the key.
+      nodes.daemons.start(node)
+      wait_for(lambda node=node: os.path.exists(f"{nodes.data(node)}/policy"), 60, f"node {node} is told the mode")
+    wait_for(lambda: serves_strangers(nodes, 1), 60, "the open cluster is open again")
+    nodes.quorate("auth", "enable", "--yes")
+    restore_and_start(nodes, back_up(nodes, 1, "secured"))
+    check(not serves_strangers(nodes, 1), "a stranger reads the restored log")
+
+
+if __name__ == "__main__":
+  tap.run([test_without_daemons, test_roster_ahead, test_survivor_without_logs, test_mode])
