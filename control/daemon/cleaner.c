@@ -209,13 +209,14 @@ static void compact(struct ctl_cleaner *cleaner, const struct wire_partition *pa
 	}
 }
 
-/** A state that is behind may have settings that would drop records which must now stay. */
-static bool is_ready(struct ctl_cleaner *cleaner)
+/** A state that is behind the control log or the node may drop records that must now stay. */
+static bool is_ready(struct ctl_cleaner *cleaner, bool is_first)
 {
 	struct ctl_ledger *ledger = cleaner->daemon->ledger;
-	enum qr_error error = ctl_ledger_catch_up(ledger, PAUSE_NS);
+	enum qr_error error =
+		is_first || cleaner->client == NULL ? ctl_ledger_catch_up(ledger, PAUSE_NS) : QR_OK;
 
-	if (error != QR_OK && error != QR_NOT_FOUND)
+	if ((error != QR_OK && error != QR_NOT_FOUND) || ctl_ledger_awaits_read_back(ledger))
 		return false;
 	if (cleaner->client == NULL &&
 	    ctl_ledger_connect_for(ledger, TIMEOUT_MS, &cleaner->client) != QR_OK)
@@ -234,8 +235,7 @@ static void *run(void *context)
 
 		if (count != 0)
 			cleaner->keys_bytes = keys_budget_bytes();
-		for (uint32_t p = 0;
-		     p < count && ((p != 0 && cleaner->client != NULL) || is_ready(cleaner)); p++)
+		for (uint32_t p = 0; p < count && is_ready(cleaner, p == 0); p++)
 			compact(cleaner, &list[p]);
 		free(list);
 		(void)ctl_thread_sleep(&cleaner->thread, pause_ns + count * PAUSE_PER_PARTITION_NS);

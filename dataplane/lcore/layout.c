@@ -156,6 +156,13 @@ enum qr_error dp_host_set_layout(struct dp_host *host, uint64_t version,
 	return republish(host, ret_problem);
 }
 
+struct store_roster_ranges dp_host_deleted(const struct dp_host *host)
+{
+	const struct store_roster *saved = &host->roster->saved;
+
+	return (struct store_roster_ranges){saved->closed, saved->closed_count};
+}
+
 uint64_t dp_host_timeline(const struct dp_host *host)
 {
 	return host->published->timeline;

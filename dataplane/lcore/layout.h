@@ -22,6 +22,9 @@ QR_MUST_USE enum qr_error dp_host_set_layout(struct dp_host *host, uint64_t vers
 					     const struct store_roster_ranges *deleted,
 					     struct dp_problem *ret_problem);
 
+/** The groups that the node knows as deleted; borrowed until its roster changes. */
+struct store_roster_ranges dp_host_deleted(const struct dp_host *host);
+
 /** The timeline of the archive for which a hosted node keeps entries; 0: the archive is off. */
 uint64_t dp_host_timeline(const struct dp_host *host);
 /** Change it durably. Errors: QR_NO_SPACE, QR_IO, QR_NO_MEMORY. */

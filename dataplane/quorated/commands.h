@@ -31,6 +31,7 @@
  *   layout set SEEN VERSION
  *                          they are now those of VERSION; lines of "deleted FIRST LAST" follow.
  *                          Refused if the version is no longer SEEN: a peer's layout has come since
+ *   layout deleted FIRST   up to 1,024 lines of "deleted FIRST LAST", from that position on
  *   layout archive [TIMELINE]
  *                          get or set the archive for which the node keeps entries; 0: none
  *   policy set MODE FLOOR [HASH:OFFSET ...]

@@ -47,6 +47,20 @@ static void run_archive(const struct dp_command_server *server, const char *word
 		dp_say(answer, "%llu\n", (unsigned long long)timeline);
 }
 
+static void list_deleted(const struct dp_host *host, const char *word, char *answer)
+{
+	const struct store_roster_ranges deleted = dp_host_deleted(host);
+	uint64_t first;
+
+	if (!dp_lines_number(word, UINT32_MAX, &first)) {
+		dp_say(answer, "error: expected: layout deleted FIRST\n");
+		return;
+	}
+	dp_say(answer, "ok\n");
+	for (uint64_t r = first; r < deleted.count && r < first + DP_LINES_AT_A_TIME; r++)
+		dp_say(answer, "%s\n", dp_lines_print_deleted(&deleted.ranges[r]).text);
+}
+
 static void run_daemon(const struct dp_command_server *server, const char *word, char *answer)
 {
 	uint64_t level;
@@ -71,6 +85,8 @@ void dp_command_layout(const struct dp_command_server *server, char *rest, char 
 		dp_say(answer, "ok\n%llu\n", (unsigned long long)current);
 	} else if (strcmp(verb, "archive") == 0) {
 		run_archive(server, dp_lines_word(&rest), answer);
+	} else if (strcmp(verb, "deleted") == 0) {
+		list_deleted(server->hosts[0], dp_lines_word(&rest), answer);
 	} else if (strcmp(verb, "daemon") == 0) {
 		run_daemon(server, dp_lines_word(&rest), answer);
 	} else if (strcmp(verb, "set") != 0 ||

@@ -197,7 +197,7 @@ Many commands have these options:
 
 *log create* _NAME_ [*--dry-run*]
 	Create a log while the cluster runs, and wait until it accepts appends. Its replicas go to the nodes that hold the fewest, or to those of --nodes.
-	- *--adopt*: adopt a log that nodes have and the control log does not know
+	- *--adopt*: wait until a log is read back from the nodes
 	- *--archive-hold*=_WORD_: how long the nodes keep expired records that the archive lacks: until-full, or always, which stops appends instead
 	- *--commit-quorum*=_N_: how many replicas must have a record before it is acknowledged; 0: a majority
 	- *--compact-after*=_TIME_: compaction leaves younger records alone; a time such as 7d or 12h

@@ -13,6 +13,7 @@ import shutil
 import tap
 from cluster import wait_for, wait_for_data
 from controld import Daemons
+from dynamic import ask
 from tap import check, equal
 
 PATIENCE_S = 60
@@ -38,6 +39,17 @@ def make_log(daemons, name, nodes):
 
 def delete_log(daemons, name):
     equal(daemons.api(1).ask("delete", f"/v1/logs/{name}?confirm={name}").status, 200, f"deletion of {name}")
+
+
+def alter(nodes, name, retention_bytes):
+    nodes.quorate("log", "alter", name, "--retention-bytes", str(retention_bytes))
+    wait_for(lambda: all(retention_at(nodes, node, name) == retention_bytes for node in nodes.nodes), PATIENCE_S, "all nodes have it")
+
+
+def retention_at(nodes, node, name):
+    """As the node's own row has it; None if that leaves it to the file."""
+    words = next((words for words in map(str.split, ask(nodes, node, "log list").splitlines()) if words[1:2] == [name]), None)
+    return int(words[6]) if words and words[6] != "-" else None
 
 
 def replace(daemons, name, old, new):
@@ -82,11 +94,15 @@ def control_log_as(nodes, daemons, directory):
 
 
 def it_is_lost():
-    """A log that a new control log does not know stays, is told, and can be taken back"""
+    """A log that a new control log does not know stays, and is read back with its settings"""
     with cluster() as (nodes, daemons):
         group = make_log(daemons, "orders", [1, 2, 3])
         nodes.quorate("append", "orders", input=LINES)
+        alter(nodes, "orders", 1 << 30)
         control_log_as(nodes, daemons, None)
+
+        check(daemons.api(1).ask("get", "/v1/logs/orders").status in (200, 503), "the log is denied")
+        equal(daemons.api(1).ask("post", "/v1/logs", {"log": "orders"}).status, 409, "a second one")
 
         new = make_log(daemons, "new", [1, 2, 3])
         check(new != group, f"group {group} was given out a second time")
@@ -94,13 +110,9 @@ def it_is_lost():
         wait_for(lambda: not nodes.replicas("new"), PATIENCE_S, "nobody hosts the new log")
         check(read(nodes, "orders") == LINES, "what was read is not what was appended")
 
-        wait_for(lambda: "log 'orders'" in daemons.api(1).send("get", "/readyz?verbose=1").body.decode(),
-                 PATIENCE_S, "daemon 1 tells of it")
-        refused = nodes.quorate("log", "create", "orders", check=False)
-        check(b"--adopt" in refused.stderr, refused.stderr.decode())
         nodes.quorate("log", "create", "orders", "--adopt")
-        wait_for(lambda: "log 'orders'" not in daemons.api(1).send("get", "/readyz?verbose=1").body.decode(),
-                 PATIENCE_S, "it is known")
+        equal(daemons.api(1).ask("post", "/v1/logs", {"log": "never", "adopt": True}).status, 404, "a log that no node has")
+        equal(daemons.api(1).get("/v1/logs/orders")["retention_bytes"], 1 << 30, "its retention")
         equal(daemons.api(1).get("/v1/logs/orders")["partitions"][0]["group"], group, "its group")
 
         # A node that lacks it now has lost it, whatever its number.
@@ -132,6 +144,48 @@ def it_is_restored():
                       "the control log has node 2 again")
         wait_for(lambda: hosts(daemons, "orders") == [2], PATIENCE_S, "node 2 alone hosts it")
         check(read(nodes, "orders") == LINES, "what was read is not what was appended")
+
+
+def an_older_one_loses():
+    """An older control log undoes no setting, deletion, creation or hold for the archive, even after another upgrade"""
+    with cluster(logs=("demo:replicas=1-3",)) as (nodes, daemons):
+        make_log(daemons, "orders", [1, 2, 3])
+        alter(nodes, "orders", 1 << 20)
+        make_log(daemons, "gone", [1])
+        make_log(daemons, "twice", [1])
+        nodes.stop(4)
+        shutil.copytree(nodes.data(4), nodes.data(4) + ".old")
+        nodes.start(4)
+        nodes.leader("_control")
+        delete_log(daemons, "gone")
+        delete_log(daemons, "twice")
+        group = make_log(daemons, "twice", [2])
+        nodes.quorate("append", "twice", input=LINES)
+        alter(nodes, "orders", 1 << 30)
+        alter(nodes, "demo", 1 << 31)
+        for node in nodes.nodes:  # as if the archive had been enabled since
+            ask(nodes, node, "layout archive 77")
+        control_log_as(nodes, daemons, nodes.data(4) + ".old")
+
+        nodes.quorate("cluster", "upgrade")
+        nodes.quorate("log", "alter", "orders", "--retention-age", "7d")
+        for node in nodes.nodes:
+            wait_for(lambda: daemons.api(node).send("get", "/readyz").status == 200, PATIENCE_S, f"daemon {node} is ready")
+        for name, retention_bytes in (("orders", 1 << 30), ("demo", 1 << 31)):
+            equal(daemons.api(1).get(f"/v1/logs/{name}")["retention_bytes"], retention_bytes, f"the retention of {name}")
+            equal([retention_at(nodes, node, name) for node in (1, 2, 3)], [retention_bytes] * 3, f"the nodes' retention of {name}")
+        equal(daemons.api(1).ask("get", "/v1/logs/gone").status, 404, "the deleted log")
+        equal(daemons.api(1).get("/v1/logs/twice")["partitions"][0]["group"], group, "the namesake")
+        check(read(nodes, "twice") == LINES, "what was read is not what was appended")
+
+        def timelines():
+            return {ask(nodes, node, "layout archive").split()[-1] for node in nodes.nodes}
+
+        wait_for(lambda: "quorate archive enable" in daemons.api(4).send("get", "/readyz?verbose=1").body.decode(), PATIENCE_S,
+                 "daemon 4 reports the hold")
+        wait_for(lambda: timelines() == {"77"}, PATIENCE_S, "all nodes hold the timeline")
+        nodes.quorate("append", "_control", input=b'{"v":8,"type":"archive.disable","id":"off","by":"","at_ms":1,"args":{}}\n')
+        wait_for(lambda: timelines() == {"0"}, PATIENCE_S, "the hold has ended")
 
 
 def a_node_lost_its_data():
@@ -217,5 +271,5 @@ def a_node_was_replaced():
 
 
 if __name__ == "__main__":
-    tap.run([it_is_lost, it_is_restored, a_node_lost_its_data, a_disk_is_not_mounted, peers_do_not_hide_an_empty_disk,
-             a_node_was_replaced])
+    tap.run([it_is_lost, it_is_restored, an_older_one_loses, a_node_lost_its_data, a_disk_is_not_mounted,
+             peers_do_not_hide_an_empty_disk, a_node_was_replaced])

@@ -70,6 +70,8 @@ bool ctl_api_command(const struct ctl_http_call *call, const char *type, json_t 
 bool ctl_api_would_accept(const struct ctl_http_call *call, const char *type, const json_t *args);
 /** Whether the control log has a quorum, and the client still waits. False: in the answer. */
 bool ctl_api_may_submit(const struct ctl_http_call *call);
+/** For a handler that plans by the state before it submits. False: in the answer. */
+bool ctl_api_await_read_back(const struct ctl_http_call *call);
 /** What the state refuses, as a status. Its codes are described in openapi.json. */
 unsigned ctl_api_status_of(const char *problem);
 /**

@@ -111,9 +111,11 @@ static bool check_offloaded(const struct ctl_http_call *call, const json_t *args
 	const struct ctl_picture *picture = ctl_watch_take(call->daemon->watch);
 	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
 	const struct ctl_state_archive *old = ctl_state_archive(state);
-	bool leaves = old != NULL && (strcmp(old->url, ctl_json_word(args, "url")) != 0 ||
-				      (json_object_get(args, "key_id") != NULL &&
-				       ctl_json_number(args, "key_id") != old->key_id));
+	/* The URL of a timeline that was read back is unknown, so only its end is certain. */
+	bool leaves = old == NULL ? args == NULL && ctl_state_held_timeline(state) != 0
+				  : (strcmp(old->url, ctl_json_word(args, "url")) != 0 ||
+				     (json_object_get(args, "key_id") != NULL &&
+				      ctl_json_number(args, "key_id") != old->key_id));
 	char *offloaded = leaves && !ctl_http_flag(call->request, "force")
 				  ? describe_offloaded(state, picture->cluster, NULL)
 				  : NULL;
@@ -178,7 +180,7 @@ static void delete_archive(const struct ctl_http_call *call)
 
 	if (!ctl_http_flag(call->request, "dry_run") && !ctl_api_may_submit(call))
 		return;
-	is_on = ctl_state_archive(ctl_ledger_lock(call->daemon->ledger)) != NULL;
+	is_on = ctl_state_held_timeline(ctl_ledger_lock(call->daemon->ledger)) != 0;
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (!is_on || (check_offloaded(call, NULL) &&
 		       ctl_api_command(call, "archive.disable", json_object(), NULL)))

@@ -5,6 +5,7 @@
  */
 #include "control/daemon/api/api.h"
 
+#include "control/daemon/gate/gate.h"
 #include "control/shared/base/heap.h"
 
 #include "consensus/base/assert.h"
@@ -91,7 +92,10 @@ static void refuse_undecided(const struct ctl_http_call *call, enum qr_error err
 	free(next);
 }
 
-/* Apply all that is committed. False: the control log does not answer; in the answer. */
+/*
+ * Apply all that is committed, and wait for what is read back from the nodes. Otherwise a change of
+ * a log would give its outdated settings a new revision. False: in the answer.
+ */
 static bool catch_up(const struct ctl_http_call *call, struct ctl_api_key *ret_key)
 {
 	enum qr_error error;
@@ -99,9 +103,18 @@ static bool catch_up(const struct ctl_http_call *call, struct ctl_api_key *ret_k
 	if (!ctl_api_take_key(call, ret_key))
 		return false;
 	error = ctl_ledger_catch_up(call->daemon->ledger, CTL_API_PATIENCE);
-	if (error != QR_OK)
+	if (error != QR_OK) {
 		refuse_undecided(call, error, ret_key);
-	return error == QR_OK;
+		return false;
+	}
+	return ctl_ledger_await_read_back(call->daemon->ledger, CTL_API_PATIENCE) ||
+	       ctl_gate_refuse_unread(call->answer);
+}
+
+bool ctl_api_await_read_back(const struct ctl_http_call *call)
+{
+	return !ctl_ledger_awaits_read_back(call->daemon->ledger) ||
+	       catch_up(call, &(struct ctl_api_key){0});
 }
 
 bool ctl_api_may_submit(const struct ctl_http_call *call)

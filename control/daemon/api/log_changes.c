@@ -218,39 +218,6 @@ static json_t *refuse_place(const struct ctl_http_call *call, const struct ctl_p
 	return NULL;
 }
 
-/*
- * Whether nodes have a log of this name that the control log does not know: it was lost, or
- * restored as it was earlier. They would not take a second one.
- */
-static bool is_unknown_there(const struct ctl_http_call *call, const struct ctl_picture *picture,
-			     const char *name)
-{
-	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
-	const struct ctl_cluster *cluster = picture->cluster;
-	bool unknown = false;
-
-	for (uint32_t i = 0; i < cluster->partition_count; i++) {
-		const struct wire_partition *there = &cluster->partitions[i];
-		uint32_t partition;
-
-		unknown |= there->group >= CTL_STATE_GROUP_FIRST &&
-			   strcmp(there->name, name) == 0 &&
-			   !ctl_state_is_deleted(state, there->group) &&
-			   ctl_state_find_group(state, there->group, &partition) == NULL;
-	}
-	ctl_ledger_unlock(call->daemon->ledger);
-	if (unknown) {
-		ctl_http_problem(
-			call->answer, 409, "log-exists",
-			"adopt it with \"adopt\": true ('quorate log create NAME "
-			"--adopt'), and delete it if it is not needed",
-			"nodes have a log '%s' that the control log does not know, or knows "
-			"only in part",
-			name);
-	}
-	return unknown;
-}
-
 /* As many as were named, else by those there are: a node that is away today would lack for good. */
 static unsigned default_replicas(const struct ctl_http_call *call, qr_nodes named)
 {
@@ -449,7 +416,7 @@ static uint32_t count_needed(const struct ctl_state *state, const struct log_req
 	}
 	return (uint32_t)request->asked.partitions +
 	       ctl_reservations_sum(state, &request->reservation).partitions +
-	       (is_own || request->asked.adopt ? 0 : reserved);
+	       (is_own ? 0 : reserved);
 }
 
 /* The number of partitions that the state must allow for the request; 0 if it does so already. */
@@ -526,7 +493,7 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	const struct ctl_picture *picture =
 		ctl_watch_settled(call->daemon->watch, CTL_API_PATIENCE);
 	struct ctl_placement placement;
-	json_t *lists = NULL;
+	json_t *lists;
 	bool fits;
 
 	/* The state must know the picture's logs. Without a quorum, the record fails too. */
@@ -534,8 +501,7 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	ctl_reservations_lock();
 	placement = look_around(call->daemon, picture, &request->reservation);
 	*ret_first = placement.next;
-	if (!is_unknown_there(call, picture, request->asked.log))
-		lists = choose_nodes(call, request, &placement);
+	lists = choose_nodes(call, request, &placement);
 	fits = lists != NULL &&
 	       has_capacity(call, picture->cluster, &placement, request->reservation.replicas);
 	ctl_reservations_unlock(
@@ -625,28 +591,6 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 	return NULL;
 }
 
-/* The same of a log that the node of this daemon has, and the control log not. */
-static json_t *find_unknown(const struct ctl_http_call *call, struct log_request *request)
-{
-	const char *name = request->asked.log;
-	struct ctl_reconciler *reconciler = call->daemon->reconciler;
-	json_t *args = reconciler != NULL ? ctl_reconciler_find_unknown(reconciler, name) : NULL;
-
-	if (args == NULL) {
-		ctl_http_problem(call->answer, 404, "no-such-log",
-				 "ask the daemon of a node that hosts it; /readyz?verbose=1 there "
-				 "names it",
-				 "node %u has no log '%.64s' that the control log does not know",
-				 call->daemon->node, name);
-		return NULL;
-	}
-	request->asked.partitions = json_array_size(json_object_get(args, "placement"));
-	if (ctl_api_would_accept(call, "log.adopt", args) && make_room(call, request))
-		return args;
-	json_decref(args);
-	return NULL;
-}
-
 static const struct ctl_resource nodes_resource = {.name = "Nodes"};
 
 static json_t *planned_rules(const struct log_request *request, const json_t *placement)
@@ -655,8 +599,7 @@ static json_t *planned_rules(const struct log_request *request, const json_t *pl
 	struct qr_configuration planned = {
 		.rules = {(uint8_t)settings->engine, (uint8_t)settings->commit_quorum, 0}};
 
-	if (request->asked.adopt ||
-	    !ctl_json_read_nodes(json_array_get(placement, 0), &planned.voters))
+	if (!ctl_json_read_nodes(json_array_get(placement, 0), &planned.voters))
 		return json_null();
 	return ctl_rules_json(&planned, qr_rules_are_default(&planned.rules));
 }
@@ -665,9 +608,31 @@ static json_t *planned_rules(const struct log_request *request, const json_t *pl
 	X(TEXT, log, "", request.asked.log)                                                        \
 	X(LIST, placement, "One list of nodes a partition", json_incref(placement),                \
 	  .of = &nodes_resource)                                                                   \
-	X(OBJECT, rules, "Null: the log is adopted", planned_rules(&request, placement),           \
-	  .of = &ctl_rules, .none = true, .optional = true)
+	X(OBJECT, rules, "", planned_rules(&request, placement), .of = &ctl_rules, .none = true,   \
+	  .optional = true)
 const struct ctl_resource ctl_api_placement = CTL_RESOURCE("Placement", PLACEMENT);
+
+/* The daemons adopt logs by themselves, so the request has only waited for that. */
+static void answer_adopted(const struct ctl_http_call *call, struct log_request request)
+{
+	json_t *placement = json_array();
+	const struct ctl_state_log *log =
+		ctl_state_find_log(ctl_ledger_lock(call->daemon->ledger), request.asked.log);
+
+	for (uint32_t p = 0; log != NULL && p < log->partition_count; p++)
+		ctl_json_append(placement, ctl_json_nodes(log->partitions[p].founders));
+	if (log != NULL)
+		request.asked.settings = log->settings;
+	ctl_ledger_unlock(call->daemon->ledger);
+	if (json_array_size(placement) == 0 || wire_is_daemons_log(request.asked.log)) {
+		ctl_api_no_log(call->answer, request.asked.log);
+	} else if (ctl_http_flag(call->request, "dry_run")) {
+		call->answer->json = CTL_OBJECT(PLACEMENT);
+	} else {
+		answer_made(call, &request);
+	}
+	json_decref(placement);
+}
 
 void ctl_api_create_log(const struct ctl_http_call *call)
 {
@@ -686,12 +651,18 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 		return;
 	if (request.asked.first_group != 0 && !ctl_gate_require(call, CTL_RULE_NODES_ADMIN, NULL))
 		return;
+	if (request.asked.adopt) {
+		if (ctl_api_may_submit(call))
+			answer_adopted(call, request);
+		return;
+	}
+	if (!ctl_api_await_read_back(call))
+		return;
 	request.reservation.log = request.asked.log;
 	if (repeated) { /* the state answers with the first outcome */
 		args = json_pack("{s:s, s:[]}", "name", request.asked.log, "placement");
 	} else {
-		args = request.asked.adopt ? find_unknown(call, &request)
-					   : make_arguments(call, &request);
+		args = make_arguments(call, &request);
 	}
 	placement = json_incref(json_object_get(args, "placement"));
 	if (args != NULL &&
@@ -868,7 +839,8 @@ void ctl_api_alter_log(const struct ctl_http_call *call)
 	bool may = ctl_api_spares_own_log(call, ctl_gate_holds_key(&call->request->caller));
 	struct log_request request = {
 		.asked.log = name, .asked.durability = "quorum", .reservation.log = name};
-	json_t *args = may ? alter_arguments(call, &request) : NULL;
+	json_t *args =
+		may && ctl_api_await_read_back(call) ? alter_arguments(call, &request) : NULL;
 
 	if (args == NULL)
 		return;

@@ -224,6 +224,7 @@ static bool is_round_wanted(void *context)
 static void add_locality(const struct ctl_daemon *daemon, const struct ctl_cluster *list,
 			 json_t *rows)
 {
+	bool is_newest = !ctl_ledger_awaits_read_back(daemon->ledger);
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
 
 	for (uint32_t p = 0; p < list->partition_count; p++) {
@@ -237,7 +238,7 @@ static void add_locality(const struct ctl_daemon *daemon, const struct ctl_clust
 		if (log != NULL)
 			settings = qr_settings_resolve(log->settings, &settings);
 		ctl_json_append(json_array_get(rows, p),
-				json_boolean((log != NULL || section != NULL) &&
+				json_boolean(is_newest && (log != NULL || section != NULL) &&
 					     !qr_settings_offload(&settings)));
 	}
 	ctl_ledger_unlock(daemon->ledger);
@@ -404,7 +405,8 @@ static qr_ns try_round(struct ctl_archiver *archiver)
 	qr_ns started_ns = ctl_clock_now();
 	bool was_restored = is_restored(archiver);
 	bool is_current = ctl_ledger_catch_up(daemon->ledger, PATIENCE_NS) == QR_OK &&
-			  ctl_ledger_later(daemon->ledger) == 0;
+			  ctl_ledger_later(daemon->ledger) == 0 &&
+			  !ctl_ledger_awaits_read_back(daemon->ledger);
 	const struct ctl_picture *picture;
 	qr_ns pause_ns;
 

@@ -354,7 +354,8 @@ static bool find_job(struct ctl_restorer *restorer, struct job *ret_job)
 /** An outdated state would show ended operations as running, and lack the running ones. */
 static bool is_current(struct ctl_ledger *ledger)
 {
-	return ctl_ledger_catch_up(ledger, PATIENCE_NS) == QR_OK && ctl_ledger_later(ledger) == 0;
+	return ctl_ledger_catch_up(ledger, PATIENCE_NS) == QR_OK && ctl_ledger_later(ledger) == 0 &&
+	       !ctl_ledger_awaits_read_back(ledger);
 }
 
 static void *run(void *context)

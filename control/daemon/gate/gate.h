@@ -116,4 +116,7 @@ void ctl_gate_audit(const struct ctl_http_call *call, const char *subject, const
 void ctl_gate_audit_change(struct ctl_gate *gate, const char *subject, const char *action,
 			   const char *object, const char *result);
 
+/** Answer that the daemon still reads logs back from the nodes. Returns false. */
+bool ctl_gate_refuse_unread(struct ctl_http_answer *answer);
+
 #endif

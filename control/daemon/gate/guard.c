@@ -308,9 +308,37 @@ static void show_full_names(const struct ctl_http_call *call, const char *member
 	free(text);
 }
 
+bool ctl_gate_refuse_unread(struct ctl_http_answer *answer)
+{
+	ctl_http_problem(
+		answer, 503, "not-current",
+		"try again, or at the daemon of another node; GET /readyz?verbose=1 says "
+		"what this one waits for",
+		"this daemon does not know all logs yet: it first compares the control log "
+		"with the nodes");
+	answer->retry_after_s = 1;
+	return false;
+}
+
+/* A log that the daemon has not found may still be read back from the nodes. */
+static void doubt_absence(const struct ctl_http_call *call)
+{
+	struct ctl_ledger *ledger = call->daemon->ledger;
+	uint64_t applied;
+
+	if (strcmp(ctl_http_problem_code(call->answer), "no-such-log") != 0 ||
+	    !ctl_ledger_awaits_read_back(ledger))
+		return;
+	applied = ctl_ledger_applied(ledger);
+	if (!ctl_ledger_await_read_back(ledger, CTL_GATE_PATIENCE) ||
+	    ctl_ledger_applied(ledger) != applied)
+		(void)ctl_gate_refuse_unread(call->answer);
+}
+
 static void finish(const struct ctl_http_call *call, bool handled)
 {
 	ctl_quota_end_turn(call);
+	doubt_absence(call);
 	if (ctl_http_problem_code(call->answer)[0] != '\0') {
 		show_full_names(call, "detail");
 		show_full_names(call, "next");

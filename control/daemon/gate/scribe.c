@@ -58,22 +58,19 @@ static void make_log(const struct ctl_daemon *daemon)
 {
 	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
 	json_t *args = plan_log(daemon, picture);
-	json_t *unknown;
 	struct ctl_reconciler_health health;
 	char *refusal = NULL;
 
 	ctl_watch_release(daemon->watch, picture);
 	ctl_reconciler_get_health(daemon->reconciler, &health);
-	unknown = ctl_reconciler_find_unknown(daemon->reconciler, WIRE_AUDIT_LOG);
-	if (args != NULL && health.reached) {
-		(void)ctl_daemon_submit(daemon, unknown != NULL ? "audit.adopt" : "audit.create",
-					json_incref(unknown != NULL ? unknown : args),
+	if (args != NULL && health.reached && !ctl_ledger_awaits_read_back(daemon->ledger) &&
+	    !ctl_ledger_has_log(daemon->ledger, WIRE_AUDIT_LOG)) {
+		(void)ctl_daemon_submit(daemon, "audit.create", json_incref(args),
 					CTL_GATE_PATIENCE, &refusal);
 	}
 	if (refusal != NULL)
 		ctl_complain("the audit log cannot be created: %s", refusal);
 	free(refusal);
-	json_decref(unknown);
 	json_decref(args);
 }
 

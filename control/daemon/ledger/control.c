@@ -3,6 +3,7 @@
 #include "control/daemon/ledger/control_codec.h"
 #include "control/daemon/ledger/internal.h"
 #include "control/daemon/watch/watch.h"
+#include "control/shared/base/clock.h"
 #include "control/shared/cluster/access.h"
 #include "control/shared/cluster/history.h"
 #include "control/shared/cluster/upgrade.h"
@@ -112,6 +113,30 @@ const struct ctl_state *ctl_ledger_lock(struct ctl_ledger *ledger)
 	return ctl_ledger_hold(ledger);
 }
 
+bool ctl_ledger_await_read_back(struct ctl_ledger *ledger, qr_ns timeout)
+{
+	qr_ns until = ctl_clock_now() + timeout;
+	bool is_done;
+
+	(void)pthread_mutex_lock(&ledger->lock);
+	while (ledger->awaits_read_back && !ledger->stop &&
+	       ctl_clock_await(&ledger->changed, &ledger->lock, until))
+		;
+	is_done = !ledger->awaits_read_back;
+	(void)pthread_mutex_unlock(&ledger->lock);
+	return is_done;
+}
+
+void ctl_ledger_note_read_back(struct ctl_ledger *ledger, uint64_t replacements, bool is_done)
+{
+	(void)pthread_mutex_lock(&ledger->lock);
+	if (ledger->replacements == replacements && ledger->awaits_read_back == is_done) {
+		ledger->awaits_read_back = !is_done;
+		(void)pthread_cond_broadcast(&ledger->changed);
+	}
+	(void)pthread_mutex_unlock(&ledger->lock);
+}
+
 enum qr_error ctl_ledger_start(const struct ctl_ledger_options *options,
 			       struct ctl_ledger **ret_ledger)
 {
@@ -124,6 +149,7 @@ enum qr_error ctl_ledger_start(const struct ctl_ledger_options *options,
 		return QR_IO;
 	}
 	ledger = ctl_ledger_create(&machine, options);
+	ledger->awaits_read_back = config != NULL && config->control_nodes != 0;
 	/* before its first datagram: the node may have lost what it was told */
 	ctl_access_raise_mode(
 		ctl_identity_policy(ctl_state_identity(ctl_ledger_lock(ledger)))->mode);

@@ -112,6 +112,7 @@ static void replace_state(struct follower *follower, void *state)
 	(void)pthread_mutex_lock(&ledger->lock);
 	ledger->state = state;
 	ledger->replacements++;
+	ledger->awaits_read_back = true;
 	ctl_ledger_clear_events(ledger);
 	ledger->ends = (struct ctl_ends){0};
 	ledger->checkpoint = (struct wire_piece){0};

@@ -71,6 +71,7 @@ struct ctl_ledger {
 	unsigned thread_count;
 	bool stop;
 	void *state;	       /* written by the follower alone, which may read without the lock */
+	bool awaits_read_back; /* only the control log's counts */
 	uint64_t replacements; /* of `state` */
 	struct ctl_ledger_request *requests;
 	struct ctl_ledger_event events[CTL_LEDGER_EVENTS_MAX]; /* a ring */

@@ -261,6 +261,7 @@ void ctl_ledger_get_health(struct ctl_ledger *ledger, struct ctl_ledger_health *
 	ret_health->start = ledger->first;
 	ret_health->end = ledger->end > ret_health->applied ? ledger->end : ret_health->applied;
 	ret_health->confirmed = ctl_ledger_confirmed(ledger);
+	ret_health->awaits_read_back = ledger->awaits_read_back;
 	ret_health->replacements = ledger->replacements;
 	describe(ledger, ret_health);
 	(void)pthread_mutex_unlock(&ledger->lock);

@@ -149,10 +149,29 @@ struct ctl_ledger_health {
 	uint64_t start;	       /* of the log, as last heard */
 	uint64_t end;	       /* likewise */
 	qr_ns confirmed;       /* the state has all that was committed then; 0: never */
+	bool awaits_read_back; /* the nodes may know of changes that the state lacks */
 	uint64_t replacements; /* how often another state has replaced the one that it had */
 	char problem[256];     /* not following: cause and next step */
 };
 void ctl_ledger_get_health(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_health);
+
+/**
+ * True from the start, and after another state has replaced the ledger's, until the reconciler has
+ * recorded what the nodes have newer. Meanwhile the state may be that of an older or empty control
+ * log: delete nothing by it, and do not conclude that a log is absent. Takes the lock.
+ */
+static inline bool ctl_ledger_awaits_read_back(struct ctl_ledger *ledger)
+{
+	struct ctl_ledger_health health;
+
+	ctl_ledger_get_health(ledger, &health);
+	return health.awaits_read_back;
+}
+
+/** Wait until that is over. Returns false after `timeout`. */
+QR_MUST_USE bool ctl_ledger_await_read_back(struct ctl_ledger *ledger, qr_ns timeout);
+/** The reconciler's result. It is ignored if the state was replaced after `replacements`. */
+void ctl_ledger_note_read_back(struct ctl_ledger *ledger, uint64_t replacements, bool is_done);
 
 /**
  * Events: records from `offset` on as JSON objects with "offset" and "outcome" in them, at most

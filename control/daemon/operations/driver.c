@@ -141,7 +141,8 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 		.now = ctl_clock_now(),
 	};
 	bool controls = ctl_daemon_is_controller(daemon, picture);
-	bool current = controls && ctl_ledger_catch_up(daemon->ledger, QR_SECOND) == QR_OK;
+	bool current = controls && ctl_ledger_catch_up(daemon->ledger, QR_SECOND) == QR_OK &&
+		       !ctl_ledger_awaits_read_back(daemon->ledger);
 	struct work work = read_work(daemon->ledger);
 	bool wanted = work.runs || work.draining != 0 || work.balances || work.has_autopilot;
 

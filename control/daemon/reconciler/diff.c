@@ -4,11 +4,10 @@
  * The state can be wrong: a control log that was restored as it was earlier, or begun anew, knows
  * neither who hosts a log by now nor all logs. So nothing goes because the state does not have it.
  * A log is closed if it was deleted, and a replica is given up if the log's leader does not have it
- * as a member. What else there is stays, and is told.
+ * as a member. Settings change only for a higher revision. What else there is stays, and is read back (missing.c).
  */
 #include "control/daemon/reconciler/diff.h"
 #include "control/shared/base/heap.h"
-#include "control/shared/base/json.h"
 
 #include "consensus/base/assert.h"
 #include "consensus/wire/known.h"
@@ -16,7 +15,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 
 #define OPEN_AT_A_TIME 256  /* partitions: a node makes their files before it answers */
 #define COMMAND_BYTES 60000 /* no line is added beyond this size: a node takes 64 KiB */
@@ -62,8 +60,7 @@ bool ctl_listing_take(struct ctl_listing *listing, char *page, uint64_t *ret_nex
 	return whole;
 }
 
-/* NULL: the node does not know it. */
-static const struct dp_log_view *find_listed(const struct ctl_listing *listing, qr_group group)
+const struct dp_log_view *ctl_listing_find(const struct ctl_listing *listing, qr_group group)
 {
 	const struct dp_log_view wanted = {.log.group = group};
 
@@ -74,7 +71,7 @@ static const struct dp_log_view *find_listed(const struct ctl_listing *listing, 
 
 /* ---- partitions that the state has ---- */
 
-static struct store_roster_log record_of(const struct ctl_state_log *log, uint32_t partition)
+struct store_roster_log ctl_diff_row(const struct ctl_state_log *log, uint32_t partition)
 {
 	struct store_roster_log record = {
 		.group = log->partitions[partition].group,
@@ -83,6 +80,7 @@ static struct store_roster_log record_of(const struct ctl_state_log *log, uint32
 		.founders = log->partitions[partition].founders,
 		.left = log->adopted && partition < log->partition_count - log->added_count,
 		.settings = log->settings,
+		.revision = log->revision,
 	};
 
 	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) { /* the state accepts any number */
@@ -119,7 +117,7 @@ static qr_nodes removed_nodes(const struct ctl_state *state)
 static void compare(struct ctl_diff *diff, struct store_roster_log wanted, qr_nodes removed,
 		    const struct ctl_picture *picture, const struct ctl_listing *listing)
 {
-	const struct dp_log_view *listed = find_listed(listing, wanted.group);
+	const struct dp_log_view *listed = ctl_listing_find(listing, wanted.group);
 	qr_nodes leave = listed != NULL ? listed->log.hosts & ~wanted.hosts : 0;
 
 	if (wanted.group == 0) { /* any node may have to take the control log over */
@@ -134,6 +132,8 @@ static void compare(struct ctl_diff *diff, struct store_roster_log wanted, qr_no
 	if (listed != NULL && strcmp(wanted.name, WIRE_SERVICES_LOG) == 0 &&
 	    listed->log.settings.retention_bytes > wanted.settings.retention_bytes)
 		wanted.settings.retention_bytes = listed->log.settings.retention_bytes;
+	if (listed != NULL)
+		store_roster_take_newer(&wanted, &listed->log);
 	if (listed == NULL || !dp_lines_is_same_log(&listed->log, &wanted)) {
 		diff->open = grown(diff->open, diff->open_count, sizeof(*diff->open));
 		diff->open[diff->open_count++] = wanted;
@@ -145,72 +145,18 @@ static void compare(struct ctl_diff *diff, struct store_roster_log wanted, qr_no
 
 /* ---- others ---- */
 
-/* It may have no log in the state: deleted, or not known. */
-static void look_at_listed(struct ctl_diff *diff, const struct ctl_state *state,
-			   const struct dp_log_view *listed)
+static void close_if_deleted(struct ctl_diff *diff, const struct ctl_state *state,
+			     const struct dp_log_view *listed)
 {
 	qr_group group = listed->log.group;
-	const struct qr_log_settings unset = qr_settings_unset(listed->log.settings, group);
-	uint32_t partition;
 
 	if (listed->state == DP_LOG_CLOSING ||
-	    ctl_state_find_group(state, group, &partition) != NULL)
+	    ctl_state_find_group(state, group, &(uint32_t){0}) != NULL ||
+	    !ctl_state_is_deleted(state, group))
 		return;
-	if (group < CTL_STATE_GROUP_FIRST) {
-		if (qr_settings_diff(&listed->log.settings, &unset) != 0)
-			memcpy(diff->altered, listed->log.name, sizeof(diff->altered));
-	} else if (ctl_state_is_deleted(state, group)) {
-		diff->close = grown(diff->close, diff->close_count, sizeof(*diff->close));
-		diff->close[diff->close_count++] = group;
-	} else {
-		diff->unknown = grown(diff->unknown, diff->unknown_count, sizeof(*diff->unknown));
-		diff->unknown[diff->unknown_count++] = listed->log;
-	}
-}
-
-json_t *ctl_diff_find_unknown(const struct store_roster_log *unknown, uint32_t count,
-			      const char *name, uint32_t from)
-{
-	const struct store_roster_log *first = NULL;
-	json_t *founders = json_array();
-	json_t *hosts = json_array();
-	json_t *groups = json_array();
-	json_t *args = NULL;
-	bool whole = true; /* no partition is missing */
-	bool has_grown = false;
-
-	for (uint32_t i = 0; i < count; i++) {
-		const struct store_roster_log *log = &unknown[i];
-
-		if (strcmp(log->name, name) != 0)
-			continue;
-		first = first != NULL ? first : log;
-		whole = whole && log->partition == from + json_array_size(hosts);
-		has_grown = has_grown || log->group != first->group + log->partition;
-		ctl_json_append(groups, json_integer(log->group));
-		(void)json_array_append_new(founders, ctl_json_nodes(log->founders));
-		(void)json_array_append_new(hosts, ctl_json_nodes(log->hosts));
-	}
-	if (first != NULL && whole) {
-		struct qr_log_settings settings =
-			qr_settings_resolve(first->settings, &(struct qr_log_settings){0});
-
-		for (unsigned row = 0; row < QR_SETTING_COUNT; row++)
-			settings.values[row] = MIN(settings.values[row], (uint64_t)INT64_MAX);
-		args = json_pack("{s:s}", "name", name);
-		ctl_json_set_settings(args, &settings, first->group);
-		(void)json_object_update_new(args, json_pack("{s:I, s:O, s:O}", "group",
-							     (json_int_t)first->group, "placement",
-							     founders, "hosts", hosts));
-		if (has_grown) {
-			ctl_json_set(args, "groups", json_incref(groups));
-			ctl_json_set(args, "from", json_integer(from));
-		}
-	}
-	json_decref(groups);
-	json_decref(founders);
-	json_decref(hosts);
-	return args;
+	QR_ASSERT(group >= CTL_STATE_GROUP_FIRST);
+	diff->close = grown(diff->close, diff->close_count, sizeof(*diff->close));
+	diff->close[diff->close_count++] = group;
 }
 
 /* ---- all of it ---- */
@@ -229,13 +175,13 @@ void ctl_diff_find(const struct ctl_state *state, const struct ctl_picture *pict
 	if (listing->spare.lost_below == UINT32_MAX)
 		ret_diff->lost_below = ctl_state_group_next(state);
 	for (uint32_t i = 0; i < listing->count; i++)
-		look_at_listed(ret_diff, state, &listing->logs[i]);
+		close_if_deleted(ret_diff, state, &listing->logs[i]);
 	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
 		const struct ctl_state_log *log = ctl_state_log(state, i);
 
 		/* Clients count new partitions only once the first of them is there. */
 		for (uint32_t p = log->partition_count; p-- > 0;)
-			compare(ret_diff, record_of(log, p), removed, picture, listing);
+			compare(ret_diff, ctl_diff_row(log, p), removed, picture, listing);
 	}
 }
 
@@ -243,7 +189,6 @@ void ctl_diff_fini(struct ctl_diff *diff)
 {
 	free(diff->close);
 	free(diff->open);
-	free(diff->unknown);
 	*diff = (struct ctl_diff){0};
 }
 
@@ -278,9 +223,14 @@ char *ctl_diff_command(const struct ctl_diff *diff, uint32_t *done)
 
 /* ---- the layout ---- */
 
+uint64_t ctl_diff_layout_epoch(uint64_t version)
+{
+	return version >> OFFSET_BITS;
+}
+
 uint64_t ctl_diff_layout_version(uint64_t seen, uint64_t next)
 {
-	uint64_t epoch = seen >> OFFSET_BITS;
+	uint64_t epoch = ctl_diff_layout_epoch(seen);
 
 	if (next < seen - (epoch << OFFSET_BITS))
 		epoch++;

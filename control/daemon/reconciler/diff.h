@@ -24,6 +24,12 @@ struct ctl_listing {
  */
 QR_MUST_USE bool ctl_listing_take(struct ctl_listing *listing, char *page, uint64_t *ret_next);
 
+/** Returns NULL if the node does not know the group. */
+const struct dp_log_view *ctl_listing_find(const struct ctl_listing *listing, qr_group group);
+
+/** A partition of the state, as a node gets it. */
+struct store_roster_log ctl_diff_row(const struct ctl_state_log *log, uint32_t partition);
+
 /** Begins as zeros; to ctl_diff_fini. */
 struct ctl_diff {
 	uint64_t next;	     /* of the state that was compared */
@@ -32,14 +38,9 @@ struct ctl_diff {
 	qr_group *close;
 	uint32_t open_count;
 	struct store_roster_log *open;
-	uint32_t unknown_count;
-	struct store_roster_log *unknown; /* of logs that the state does not have; ascending */
-	uint32_t failed;		  /* partitions that are open and do not work there */
-	char problem[256];		  /* of the first of those */
-	/* A log of the configuration whose retention a command has set, and that the state does not
-	 * have; or "". */
-	char altered[WIRE_NAME_MAX + 1];
-	uint32_t leaving; /* partitions that a host may leave: the picture says whether it does */
+	uint32_t failed;   /* partitions that are open and do not work there */
+	char problem[256]; /* of the first of those */
+	uint32_t leaving;  /* partitions that a host may leave: the picture says whether it does */
 };
 
 /**
@@ -69,15 +70,9 @@ char *ctl_diff_command(const struct ctl_diff *diff, uint32_t *done);
  * @param next  the state's next offset after that.
  */
 uint64_t ctl_diff_layout_version(uint64_t seen, uint64_t next);
+uint64_t ctl_diff_layout_epoch(uint64_t version);
 /** The lines of `layout set` for the logs that the state knows as deleted; to free(). */
 char *ctl_diff_print_deleted(const struct ctl_state *state);
-
-/**
- * ctl_reconciler_find_unknown, over the `unknown` of a diff.
- * @param from  partitions that the state knows: it may be from before the log grew.
- */
-json_t *ctl_diff_find_unknown(const struct store_roster_log *unknown, uint32_t count,
-			      const char *name, uint32_t from);
 
 /**
  * Nodes that came, moved or left, and that the node does not know so.

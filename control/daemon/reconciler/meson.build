@@ -3,5 +3,7 @@
 ctl_reconciler_sources = files(
   'announce.c',
   'diff.c',
+  'missing.c',
+  'read_back.c',
   'reconciler.c',
 )

@@ -5,7 +5,7 @@
  */
 #include "control/daemon/reconciler/reconciler.h"
 #include "control/daemon/reconciler/announce.h"
-#include "control/daemon/reconciler/diff.h"
+#include "control/daemon/reconciler/read_back.h"
 #include "control/daemon/state/archive.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
@@ -30,7 +30,9 @@ struct ctl_reconciler {
 	const struct ctl_daemon *daemon;
 	struct ctl_listing listing; /* the thread's own, as is the next */
 	char version[64];	    /* `log version` before that listing; "": the node told none */
-	bool is_refused; /* services.adopt: each further try would be a record, and cause a look */
+	struct store_roster_range *closed; /* the groups that the node has deleted, likewise */
+	uint32_t closed_count;
+	struct ctl_read_back read_back;
 	bool has_corrected_peers;
 	bool has_changed_node; /* since the node last got a layout version */
 	char *deleted;	   /* the deleted logs that came with that version; NULL before the first */
@@ -40,8 +42,6 @@ struct ctl_reconciler {
 	qr_ns capacity_until_ns;
 	struct ctl_thread thread; /* its lock guards the fields below */
 	struct ctl_reconciler_health health;
-	uint32_t unknown_count;
-	struct store_roster_log *unknown; /* of logs that the control log does not have */
 };
 
 /* ---- talking to the local quorated ---- */
@@ -102,6 +102,30 @@ static bool fetch_listing(struct ctl_reconciler *reconciler, struct ctl_reconcil
 	return whole;
 }
 
+/* All pages of `layout deleted`, which release 0.5.0 refuses. Returns false if the node is silent. */
+static bool fetch_closed(struct ctl_reconciler *reconciler)
+{
+	struct dp_lines_layout *page = ctl_heap_take(1, sizeof(*page));
+	bool has_answered;
+
+	reconciler->closed_count = 0;
+	do {
+		struct reply reply = ask(reconciler, "layout deleted %u", reconciler->closed_count);
+
+		has_answered = reply.answer != NULL;
+		if (reply.text == NULL || !dp_lines_read_layout(reply.text, page))
+			page->deleted_count = 0;
+		free(reply.answer);
+		reconciler->closed = ctl_heap_resize(
+			reconciler->closed, reconciler->closed_count + page->deleted_count + 1,
+			sizeof(*reconciler->closed));
+		for (uint32_t i = 0; i < page->deleted_count; i++)
+			reconciler->closed[reconciler->closed_count++] = page->deleted[i];
+	} while (page->deleted_count != 0 && reconciler->closed_count < STORE_ROSTER_CLOSED_MAX);
+	free(page);
+	return has_answered;
+}
+
 /*
  * Bring the listing up to date. The version comes first, so a change between two pages shows at the
  * next look. False: as above.
@@ -111,7 +135,8 @@ static bool list(struct ctl_reconciler *reconciler, struct ctl_reconciler_health
 	struct reply reply = ask(reconciler, "log version");
 	const char *version = reply.text != NULL ? reply.text : "";
 	bool is_same = version[0] != '\0' && strcmp(version, reconciler->version) == 0;
-	bool whole = reply.answer != NULL && (is_same || fetch_listing(reconciler, health));
+	bool whole = reply.answer != NULL &&
+		     (is_same || (fetch_listing(reconciler, health) && fetch_closed(reconciler)));
 
 	health->reached = reply.answer != NULL;
 	if (!health->reached) {
@@ -179,6 +204,7 @@ static bool set_layout(struct ctl_reconciler *reconciler, const struct baseline 
 
 	ctl_ledger_unlock(reconciler->daemon->ledger);
 	if (baseline->layout == NO_LAYOUT || baseline->next == 0 ||
+	    !reconciler->read_back.may_publish ||
 	    (baseline->layout != 0 && !reconciler->has_changed_node &&
 	     reconciler->deleted != NULL && strcmp(deleted, reconciler->deleted) == 0)) {
 		free(deleted);
@@ -247,40 +273,18 @@ static bool compare_now(const struct ctl_reconciler *reconciler, uint64_t least,
 	return whole;
 }
 
-/* A log that is missing from the control log keeps its records, but no daemon manages it. */
-static void note_unknown(struct ctl_reconciler *reconciler, struct ctl_diff *diff,
-			 struct ctl_reconciler_health *health)
+static void note_obstacle(struct ctl_reconciler *reconciler, struct ctl_reconciler_health *health)
 {
-	const char *name = NULL;
-	char *text = NULL;
-	bool news;
+	const struct ctl_state *state = ctl_ledger_lock(reconciler->daemon->ledger);
+	bool is_adopted = ctl_state_archive(state) == NULL && ctl_state_held_timeline(state) != 0;
 
-	for (uint32_t i = 0; name == NULL && i < diff->unknown_count; i++) {
-		if (strcmp(diff->unknown[i].name, WIRE_SERVICES_LOG) != 0) /* see adopt_services */
-			name = diff->unknown[i].name;
-	}
-	if (name != NULL) {
-		text = ctl_heap_print("node %u has log '%s', which the control log does not know "
-				      "(was that lost, or restored from an older backup?): adopt "
-				      "it with 'quorate log create %s --adopt'",
-				      reconciler->daemon->node, name, name);
-	} else if (diff->altered[0] != '\0') {
-		text = ctl_heap_print("node %u keeps log '%s' by a retention that neither the file "
-				      "nor the control log has: set it with 'quorate log alter %s'",
-				      reconciler->daemon->node, diff->altered, diff->altered);
-	}
-	(void)snprintf(health->unknown, sizeof(health->unknown), "%s", text != NULL ? text : "");
-	free(text);
-	(void)pthread_mutex_lock(&reconciler->thread.lock);
-	news = health->unknown[0] != '\0' &&
-	       strcmp(health->unknown, reconciler->health.unknown) != 0;
-	free(reconciler->unknown);
-	reconciler->unknown = diff->unknown;
-	reconciler->unknown_count = diff->unknown_count;
-	(void)pthread_mutex_unlock(&reconciler->thread.lock);
-	diff->unknown = NULL;
-	diff->unknown_count = 0;
-	if (news)
+	ctl_ledger_unlock(reconciler->daemon->ledger);
+	(void)snprintf(health->unknown, sizeof(health->unknown), "%s",
+		       is_adopted ? "the nodes keep records for an archive that the control log "
+				    "has lost: run 'quorate archive enable', or 'archive disable'"
+				  : reconciler->read_back.obstacle);
+	/* Only this thread writes the health. */
+	if (health->unknown[0] != '\0' && strcmp(health->unknown, reconciler->health.unknown) != 0)
 		ctl_complain("%s", health->unknown);
 }
 
@@ -316,41 +320,6 @@ char *ctl_reconciler_lacks_room(struct ctl_reconciler *reconciler, unsigned more
 			      (unsigned long long)reconciler->capacity);
 }
 
-json_t *ctl_reconciler_find_unknown(struct ctl_reconciler *reconciler, const char *name)
-{
-	const struct ctl_state_log *log =
-		ctl_state_find_log(ctl_ledger_lock(reconciler->daemon->ledger), name);
-	uint32_t from = log != NULL ? log->partition_count : 0;
-	json_t *args;
-
-	ctl_ledger_unlock(reconciler->daemon->ledger);
-	(void)pthread_mutex_lock(&reconciler->thread.lock);
-	args = ctl_diff_find_unknown(reconciler->unknown, reconciler->unknown_count, name, from);
-	(void)pthread_mutex_unlock(&reconciler->thread.lock);
-	return args;
-}
-
-/* Lookups would miss what is registered in it, so it does not wait for an operator. */
-static void adopt_services(struct ctl_reconciler *reconciler)
-{
-	json_t *args = reconciler->is_refused
-			       ? NULL
-			       : ctl_reconciler_find_unknown(reconciler, WIRE_SERVICES_LOG);
-	char *refusal = NULL;
-
-	if (args != NULL) {
-		(void)ctl_daemon_submit(reconciler->daemon, "services.adopt", args, QR_SECOND,
-					&refusal);
-	}
-	if (refusal != NULL) {
-		ctl_complain("the services log cannot be adopted (%s), so lookups fail: restore a "
-			     "control log that has it, and start the daemons again",
-			     refusal);
-		reconciler->is_refused = true;
-	}
-	free(refusal);
-}
-
 /* Give the node its peers' addresses before any log that those peers host. */
 static void reconcile_nodes(struct ctl_reconciler *reconciler, struct ctl_reconciler_health *health)
 {
@@ -382,19 +351,42 @@ static void reconcile_nodes(struct ctl_reconciler *reconciler, struct ctl_reconc
 	free(reply.answer);
 }
 
-/* Tell the node whether to keep entries for the archive. */
-static void reconcile_archive(struct ctl_reconciler *reconciler, qr_ns since,
+/* Tell the node whether to keep entries for the archive. Only a timeline that has ended may go. */
+static void reconcile_archive(struct ctl_reconciler *reconciler, uint64_t timeline, qr_ns since,
 			      struct ctl_reconciler_health *health)
 {
-	struct reply reply = ask(reconciler, "layout archive");
-	uint64_t wanted = ctl_state_archive_timeline(ctl_ledger_lock(reconciler->daemon->ledger));
+	struct ctl_ledger *ledger = reconciler->daemon->ledger;
+	bool remembers = ctl_ledger_version(ledger) >= CTL_STATE_VERSION_REVISIONS;
+	const struct ctl_state *state = ctl_ledger_lock(ledger);
+	uint64_t wanted = ctl_state_held_timeline(state);
+	bool may_change = !remembers || ctl_state_knows_timeline(state, timeline);
 	char command[64];
 
-	ctl_ledger_unlock(reconciler->daemon->ledger);
+	ctl_ledger_unlock(ledger);
 	(void)snprintf(command, sizeof(command), "layout archive %llu", (unsigned long long)wanted);
-	if (reply.text != NULL && strtoull(reply.text, NULL, 10) != wanted)
+	if (timeline != wanted && may_change)
 		send_command(reconciler, command, since, health);
-	free(reply.answer);
+}
+
+/* @param ret_timeline  the node's. */
+static enum ctl_read_back_result read_back(struct ctl_reconciler *reconciler,
+					   const struct baseline *baseline, uint64_t *ret_timeline)
+{
+	const struct ctl_node_layout node = {
+		.listing = &reconciler->listing,
+		.deleted = {reconciler->closed, reconciler->closed_count},
+		.timeline = ask_number(reconciler, "layout archive"),
+	};
+	enum ctl_read_back_result result;
+
+	*ret_timeline = node.timeline;
+	if (node.timeline == UINT64_MAX)
+		return CTL_READ_BACK_WAITS;
+	result = ctl_read_back_advance(&reconciler->read_back, reconciler->daemon, node,
+				       baseline->layout);
+	/* A new version tells the daemons without a node that the state is complete again. */
+	reconciler->has_changed_node = reconciler->has_changed_node || result != CTL_READ_BACK_DONE;
+	return result;
 }
 
 /* Send the diff's commands while the diff is fresh. Returns false if some are left. */
@@ -413,6 +405,39 @@ static bool apply_diff(struct ctl_reconciler *reconciler, const struct ctl_diff 
 }
 
 /*
+ * List the node's logs, read back what is newer there, and compare. A failure is in `health`.
+ * Returns false to start again at once.
+ */
+static bool prepare(struct ctl_reconciler *reconciler, const struct baseline *baseline,
+		    struct ctl_diff *diff, qr_ns *ret_since, struct ctl_reconciler_health *health)
+{
+	enum ctl_read_back_result result;
+	uint64_t timeline;
+
+	if (!list(reconciler, health)) {
+		health->is_in_sync = false;
+		ctl_read_back_without_node(&reconciler->read_back, reconciler->daemon);
+		return true;
+	}
+	if (ask_number(reconciler, "layout") != baseline->layout)
+		return false; /* a peer's layout has come, which may be newer than the state */
+	result = read_back(reconciler, baseline, &timeline);
+	if (result == CTL_READ_BACK_WROTE)
+		return false;
+	if (result == CTL_READ_BACK_DONE &&
+	    compare_now(reconciler, baseline->next, diff, ret_since)) {
+		reconcile_archive(reconciler, timeline, *ret_since, health);
+		return true;
+	}
+	health->is_in_sync = false;
+	(void)snprintf(health->problem, sizeof(health->problem), "%s",
+		       result == CTL_READ_BACK_DONE
+			       ? "the control log is being read from its beginning"
+			       : "the daemon is reading the logs back from the nodes");
+	return true;
+}
+
+/*
  * Have the node host what it should, as far as is known.
  * @return when to look again, from now.
  */
@@ -425,18 +450,9 @@ static qr_ns reconcile(struct ctl_reconciler *reconciler, const struct baseline 
 	bool is_applied;
 
 	reconcile_nodes(reconciler, &health);
-	if (!list(reconciler, &health)) {
-		health.is_in_sync = false;
-	} else if (ask_number(reconciler, "layout") != baseline->layout) {
-		return 0; /* a peer's layout has come, which may be newer than the state */
-	} else if (!compare_now(reconciler, baseline->next, &diff, &since)) {
-		health.is_in_sync = false;
-		(void)snprintf(health.problem, sizeof(health.problem),
-			       "the control log is being read from its beginning");
-	} else {
-		reconcile_archive(reconciler, since, &health);
-	}
-	note_unknown(reconciler, &diff, &health);
+	if (!prepare(reconciler, baseline, &diff, &since, &health))
+		return 0;
+	note_obstacle(reconciler, &health);
 	is_applied = apply_diff(reconciler, &diff, since, &health);
 	if (health.is_in_sync && is_applied && !set_layout(reconciler, baseline))
 		again = TRY_AGAIN;
@@ -457,7 +473,6 @@ static qr_ns reconcile(struct ctl_reconciler *reconciler, const struct baseline 
 	}
 	ctl_diff_fini(&diff);
 	report(reconciler, &health);
-	adopt_services(reconciler);
 	return again;
 }
 
@@ -490,6 +505,19 @@ static bool is_current(struct ctl_reconciler *reconciler, uint64_t *ret_next)
 	return false;
 }
 
+/* A state that replaces another may be that of an older control log. */
+static void note_replacement(struct ctl_reconciler *reconciler)
+{
+	struct ctl_ledger_health ledger;
+
+	ctl_ledger_get_health(reconciler->daemon->ledger, &ledger);
+	if (ledger.replacements == reconciler->read_back.replacements)
+		return;
+	json_decref(reconciler->read_back.tried);
+	reconciler->read_back = (struct ctl_read_back){.replacements = ledger.replacements};
+	reconciler->has_changed_node = true;
+}
+
 static void *run(void *context)
 {
 	struct ctl_reconciler *reconciler = context;
@@ -502,14 +530,19 @@ static void *run(void *context)
 
 		if (applied == seen && ctl_clock_now() < next) {
 			/* until another record was applied */
-			(void)!ctl_ledger_wait(reconciler->daemon->ledger, applied, TURN);
+			(void)!ctl_ledger_wait(
+				reconciler->daemon->ledger, applied,
+				qr_earlier(TURN, next - qr_earlier(next, ctl_clock_now())));
 			continue;
 		}
 		seen = applied;
+		note_replacement(reconciler);
 		report_level(reconciler);
 		baseline.layout = ask_number(reconciler, "layout");
 		next = is_current(reconciler, &baseline.next) ? reconcile(reconciler, &baseline)
 							      : TRY_AGAIN;
+		if (ctl_ledger_awaits_read_back(reconciler->daemon->ledger))
+			next = qr_earlier(next, TURN / 2); /* requests wait for it */
 		next += ctl_clock_now();
 	}
 	return NULL;
@@ -539,7 +572,8 @@ void ctl_reconciler_stop(struct ctl_reconciler *reconciler)
 		return;
 	ctl_thread_stop(&reconciler->thread);
 	free(reconciler->listing.logs);
-	free(reconciler->unknown);
+	free(reconciler->closed);
+	json_decref(reconciler->read_back.tried);
 	free(reconciler->deleted);
 	free(reconciler->refusal);
 	free(reconciler);

@@ -5,7 +5,7 @@
  * the node's partitions again only when `log version` has changed.
  *
  * The reconciler acts only on a state that has all committed records, and has skipped none of a
- * later version. Even then it removes nothing on the state's word alone: see diff.c.
+ * later version. It first reads back what the node has newer (read_back.h), and even then removes nothing on the state's word alone: see diff.c.
  */
 #ifndef CTL_RECONCILER_RECONCILER_H
 #define CTL_RECONCILER_RECONCILER_H
@@ -23,7 +23,7 @@ struct ctl_reconciler_health {
 	bool reached;	   /* the local quorated answers */
 	bool is_in_sync;   /* the node hosts what the state assigns to it */
 	char problem[256]; /* otherwise, the cause and the next step */
-	char unknown[256]; /* the same for a log that the state does not know; or "" */
+	char unknown[256]; /* the same for what cannot be read back; or "" */
 };
 void ctl_reconciler_get_health(struct ctl_reconciler *reconciler,
 			       struct ctl_reconciler_health *ret_health);
@@ -33,10 +33,5 @@ void ctl_reconciler_get_health(struct ctl_reconciler *reconciler,
  * @param total  the replicas that the node would have, with those that it has yet to open.
  */
 char *ctl_reconciler_lacks_room(struct ctl_reconciler *reconciler, unsigned more, unsigned total);
-/**
- * What takes back a log that the node knows and the control log does not: the arguments of
- * log.adopt, a new reference. NULL: the node has none of this name, or not all of its partitions.
- */
-json_t *ctl_reconciler_find_unknown(struct ctl_reconciler *reconciler, const char *name);
 
 #endif

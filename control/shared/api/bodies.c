@@ -110,11 +110,9 @@ static const struct ctl_field new_log[] = {
 	    CTL_OPTION("nodes", "N,M,...",
 		       "the nodes that may host replicas; without --replicas on each of them")),
 	LOG(FLAG, adopt,
-	    .about = "Adopt, unchanged, a log that this daemon's node has and the control log "
-		     "does not know, because the control log was lost or restored from an older "
-		     "backup. Use it with 'log' only",
-	    CTL_OPTION("adopt", NULL,
-		       "adopt a log that nodes have and the control log does not know")),
+	    .about = "Create nothing, and wait until the daemons have read the log back from the "
+		     "nodes, after the control log was lost or restored. Use it with 'log' only",
+	    CTL_OPTION("adopt", NULL, "wait until a log is read back from the nodes")),
 	LOG(WHOLE, first_group, .max = FIRST_GROUP_MAX,
 	    .about = "Use the files that 'quorate restore --log' has created for all of 'nodes'. "
 		     "It needs the right to administer nodes",

@@ -68,6 +68,20 @@ enum qr_error ctl_ledger_submit(struct ctl_ledger *ledger, const struct ctl_ledg
 	return QR_OK;
 }
 
+bool ctl_ledger_await_read_back(struct ctl_ledger *ledger, qr_ns timeout)
+{
+	(void)ledger;
+	(void)timeout;
+	return true;
+}
+
+void ctl_ledger_note_read_back(struct ctl_ledger *ledger, uint64_t replacements, bool is_done)
+{
+	(void)ledger;
+	(void)replacements;
+	(void)is_done;
+}
+
 int ctl_ledger_version(struct ctl_ledger *ledger)
 {
 	(void)ledger;

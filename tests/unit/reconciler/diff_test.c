@@ -168,32 +168,6 @@ static void hosts_are_added_while_others_stay(void **context)
 	assert_commands("log open 65536 events 0 1,2,3,4 1,2,3 quorum 0 0");
 }
 
-static void a_log_that_is_not_known_stays_and_can_be_taken_back(void **context)
-{
-	json_t *args;
-	char *text;
-
-	(void)context;
-	compare(FIRST " state open\n" SECOND_ONE " state open\n"
-		      "70001 orders 1 2,3 1,2 quorum 7 8 state open\n"
-		      "70000 orders 0 1,2 1,2 quorum 7 8 state failed no space\n"
-		      "70002 gone 0 1 1 quorum 0 0 state closing\n");
-	assert_commands("");
-	assert_int_equal(diff.unknown_count, 2);
-	args = ctl_diff_find_unknown(diff.unknown, 2, "orders", 0);
-	text = json_dumps(args, JSON_COMPACT | JSON_SORT_KEYS);
-	assert_string_equal(text,
-			    "{\"durability\":\"quorum\",\"group\":70000,\"hosts\":[[1,2],[2,3]],"
-			    "\"name\":\"orders\",\"placement\":[[1,2],[1,2]],"
-			    "\"retention_age_ms\":8,\"retention_bytes\":7}");
-	free(text);
-	json_decref(args);
-	assert_null(ctl_diff_find_unknown(diff.unknown, 2, "order", 0));
-	assert_null(ctl_diff_find_unknown(NULL, 0, "orders", 0));
-	/* Half of it would be a log that ends in the middle. */
-	assert_null(ctl_diff_find_unknown(diff.unknown + 1, 1, "orders", 0));
-}
-
 /* Of a log that was taken back a node may have lost what it promised, whatever its number. */
 static void who_lacks_a_log_that_was_taken_back_is_told_that_it_is_old(void **context)
 {
@@ -214,15 +188,6 @@ static void what_is_not_known_stays(void **context)
 	compare(FIRST " state open\n" SECOND_ONE " state open\n"
 		      "65538 later 0 1 1 quorum 0 0 state open\n");
 	assert_commands("");
-}
-
-static void a_retention_that_only_the_node_has_is_told(void **context)
-{
-	(void)context;
-	compare("spare 8 of 8\n1 demo 0 1,2,3 1,2,3 quorum - - state open\n");
-	assert_string_equal(diff.altered, "");
-	compare("spare 8 of 8\n1 demo 0 1,2,3 1,2,3 quorum - 3600000 state open\n");
-	assert_string_equal(diff.altered, "demo");
 }
 
 static void a_partition_that_failed_is_a_problem(void **context)
@@ -325,9 +290,7 @@ int main(void)
 		TEST(who_belongs_to_a_partition_hosts_it_whatever_the_state_says),
 		TEST(the_retention_of_the_services_log_only_rises),
 		TEST(hosts_are_added_while_others_stay),
-		TEST(a_log_that_is_not_known_stays_and_can_be_taken_back),
 		TEST(who_lacks_a_log_that_was_taken_back_is_told_that_it_is_old),
-		TEST(a_retention_that_only_the_node_has_is_told),
 		TEST(a_partition_that_failed_is_a_problem),
 		TEST(a_node_that_lost_its_data_is_told_what_is_new),
 		TEST(a_node_is_told_where_the_others_are),

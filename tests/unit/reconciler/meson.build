@@ -1,3 +1,4 @@
 unit_tests += {
   'reconciler/diff': {'deps': [ctl_reconciler_dep]},
+  'reconciler/missing': {'deps': [ctl_reconciler_dep]},
 }

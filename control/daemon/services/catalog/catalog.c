@@ -191,6 +191,9 @@ static enum qr_error find_log(struct ctl_catalog *catalog, qr_ns until)
 
 	if (error != QR_OK)
 		return error;
+	if (!ctl_ledger_has_log(control, WIRE_SERVICES_LOG) &&
+	    !ctl_ledger_await_read_back(control, ctl_catalog_left(until)))
+		return QR_TIMED_OUT;
 	is_known = ctl_ledger_has_log(control, WIRE_SERVICES_LOG);
 	if (!is_known && !ctl_catalog_is_on_nodes(catalog->daemon, until))
 		return QR_NOT_FOUND;

@@ -5,7 +5,6 @@
  */
 #include "control/daemon/services/catalog/internal.h"
 
-#include "control/daemon/reconciler/reconciler.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 
@@ -32,12 +31,10 @@ bool ctl_catalog_is_on_nodes(const struct ctl_daemon *daemon, qr_ns until)
 {
 	const struct ctl_picture *picture = current_picture(daemon, until);
 	const struct ctl_cluster *cluster = picture->cluster;
-	json_t *unknown = ctl_reconciler_find_unknown(daemon->reconciler, WIRE_SERVICES_LOG);
-	bool is_there = unknown != NULL;
+	bool is_there = false;
 
 	for (uint32_t i = 0; !is_there && i < cluster->partition_count; i++)
 		is_there = strcmp(cluster->partitions[i].name, WIRE_SERVICES_LOG) == 0;
-	json_decref(unknown);
 	ctl_watch_release(daemon->watch, picture);
 	return is_there;
 }
@@ -86,6 +83,8 @@ enum qr_error ctl_catalog_found(const struct ctl_daemon *daemon, qr_ns until, ch
 	if (*ret_refusal != NULL)
 		return QR_OK;
 	error = ctl_ledger_catch_up(daemon->ledger, ctl_catalog_left(until));
+	if (error == QR_OK && !ctl_ledger_await_read_back(daemon->ledger, ctl_catalog_left(until)))
+		return QR_TIMED_OUT;
 	while (error == QR_OK && args == NULL) {
 		const struct ctl_picture *picture =
 			ctl_watch_next(daemon->watch, ctl_catalog_left(until));
