@@ -6,7 +6,6 @@ import glob
 import json
 import os
 import pathlib
-import pathlib
 import re
 import shutil
 import time

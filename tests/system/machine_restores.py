@@ -274,11 +274,11 @@ def one_log():
       return len(added) - len(later)
 
     for number, moment in enumerate(moments):
-      nodes.quorate("log", "restore", "machine", "--at", f"@{moment:.6f}", "--as", f"copy-{number}")
+      nodes.quorate("log", "restore", "machine", "--keep-retention", "--at", f"@{moment:.6f}", "--as", f"copy-{number}")
       tap.diag(f"{check_log(f'copy-{number}', load.count_at(moment))} outputs were repeated")
       nodes.quorate("log", "delete", f"copy-{number}", "--yes")
     nodes.quorate("log", "delete", "machine", "--yes")
-    nodes.quorate("log", "restore", "machine")
+    nodes.quorate("log", "restore", "machine", "--keep-retention")
     equal(check_log("machine", len(load.history())), 0, "the repeated outputs")
 
 
