@@ -3,6 +3,7 @@
 
 import json
 import os
+import pty
 import shutil
 import time
 
@@ -35,6 +36,11 @@ def refusals(context):
         done = nodes.quorate("archive", "enable", "--archive-key", archive.key_file, *words, check=False)
         check(done.returncode in (1, 2) and said in done.stderr.decode(), f"{words}: {done}")
     equal(daemons.api(1).ask("put", "/v1/archive", {"url": archive.url, "key": "0" * 64}).status, 401, "without credentials")
+    master, slave = pty.openpty()
+    with open(master, "r+b", 0) as terminal, open(slave, "rb", 0):
+        terminal.write(b"n\n")
+        done = nodes.quorate("archive", "enable", archive.url, "--archive-key", archive.key_file, stdin=slave, stderr=slave, check=False)
+        check(done.returncode == 1 and b"--archive-hold always" in terminal.read(4096), "the question about outages")
     archive.disable()
     check(b"archive." not in nodes.quorate("read", "_control", "--from", "start").stdout, "no record was written")
     equal(os.listdir(archive.directory), [], "the directory")

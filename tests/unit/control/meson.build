@@ -4,6 +4,7 @@ unit_tests += {
   'control/api_contract': {'script': files('api_contract.py'), 'needs': [api_fake_exe],
                            'env': {'PYTHONDONTWRITEBYTECODE': '1'}},
   'control/api_description': {'script': files('api_description.py'), 'needs': [api_fake_exe], 'env': {'PYTHONDONTWRITEBYTECODE': '1'}},
+  'control/archive_status': {'deps': [ctl_archiver_dep], 'sources': control_records},
   'control/change': {'deps': [ctl_membership_dep, threads_dep], 'sources': control_fake_node},
   'control/claim': {'deps': [ctl_daemon_dep]},
   'control/cluster': {'deps': [ctl_cluster_dep, threads_dep], 'sources': control_fake_node},
