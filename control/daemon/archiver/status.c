@@ -206,6 +206,13 @@ json_t *ctl_archive_status_json(const struct ctl_daemon *daemon)
 
 	if (archive != NULL) {
 		describe(daemon, archive, picture->cluster, status);
+	} else if (ctl_state_held_timeline(state) != 0) {
+		ctl_json_append(
+			json_object_get(status, "problems"),
+			json_string(CTL_ARCHIVE_ABSENT
+				    "the control log has lost the archive's settings, so nothing "
+				    "is uploaded, and the nodes free no space; run 'quorate "
+				    "archive enable' with its URL and key"));
 	} else {
 		warn_of_local_retention(state, json_object_get(status, "problems"));
 	}
