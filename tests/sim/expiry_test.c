@@ -83,6 +83,7 @@ static void a_restore_gives_old_records_their_whole_retention_again(void **state
 		core->cluster.history.own.origin = 1;
 		core->cluster.history.own.id ^= 1; /* The tag stays the same. */
 		core->cluster.history.own.begun_ns = dp_clock_time(core);
+		story->world.nodes[node].published.history = core->cluster.history.own;
 	}
 	story_run(story, KEPT_NS - 2 * STORY_SECOND);
 	assert_int_equal(dp_group_start(story_group(story, 1)), 0);
