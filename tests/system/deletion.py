@@ -94,20 +94,6 @@ def interrupted(daemons):
   check(b"is closed" not in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, "the advice has not helped")
 
 
-def abandoned(daemons):
-  """The controller finishes a deletion that has closed all partitions, and spares a log with an open one"""
-  nodes = daemons.cluster
-  host, port = nodes.host(1).split(":")
-  for log, partitions in (("ajar", "2"), ("shut", "1")):
-    nodes.quorate("log", "create", log, "--nodes", "1", "--partitions", partitions)
-    request = wire.members_request(1, nodes.group(log)["group"], wire.CLOSE)
-    with contextlib.closing(wire.Client((host, int(port)), nodes.name, timeout_s=1)) as client:
-      wait_for(lambda: wire.members_reply(client.ask(request, wire.MEMBERS_REPLY))[1] == wire.STATUS_OK, 30, f"{log}/0 is closed")
-  wait_for(lambda: "shut" not in names(nodes), 60, "the closed log is deleted")
-  nodes.quorate("append", "ajar", "-p", "1", input=b"still open\n")
-  nodes.quorate("log", "delete", "ajar", "--yes")
-
-
 def stuck_transaction(daemons):
   """No forced deletion aborts a transaction that may be acknowledged, even if a partition vanishes between its check and its close"""
   nodes = daemons.cluster
@@ -172,4 +158,4 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([confirmed, neighbours, interrupted, abandoned, stuck_transaction, without_a_leader, restart_without_a_node], make)
+  tap.run([confirmed, neighbours, interrupted, stuck_transaction, without_a_leader, restart_without_a_node], make)

@@ -3,8 +3,7 @@
  * A node that has not heard of the deletion can then no longer acknowledge an append.
  *
  * Owns nothing. A daemon that dies in between leaves a log that is listed and has closed
- * partitions. If all are closed, the controller finishes (control/daemon/operations/deletions.c).
- * Otherwise the same request continues from there.
+ * partitions; the same request continues from there.
  */
 #include "control/daemon/api/api.h"
 #include "control/daemon/api/handlers.h"
@@ -192,14 +191,12 @@ static bool check_archived(const struct ctl_http_call *call, const struct deleti
 	uploads = look_at_uploads(call->daemon);
 	return ctl_http_problem(
 		call->answer, 409, "not-archived",
-		"once 'quorate archive status' shows no problem, repeat the deletion if the log is "
-		"still listed. 'quorate log "
+		"repeat the deletion when 'quorate archive status' shows no problem. 'quorate log "
 		"delete --force' (?force=1) deletes the log anyway; a restore then lacks its last "
 		"records, even those of transactions with other logs",
 		"log '%s' was not deleted, and %s: the archive does not have its last records (%s)",
 		deletion->name,
-		count_in(deletion, CTL_CLOSE_DONE) == 0 ? "still serves"
-							: "is closed until its deletion finishes",
+		count_in(deletion, CTL_CLOSE_DONE) == 0 ? "still serves" : "is closed to clients",
 		uploads.problem[0] != '\0' && sees_cluster(call) ? uploads.problem
 								 : "the upload is not finished");
 }

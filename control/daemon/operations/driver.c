@@ -28,7 +28,6 @@ struct ctl_driver {
 	struct ctl_thread thread;
 	qr_ns leaders_at; /* when they are looked at next */
 	struct ctl_hosts hosts;
-	struct ctl_deletions deletions;
 	struct ctl_failover failover;
 	struct ctl_pilot pilot;
 	enum wire_network network; /* of the daemon's own node, as last recorded */
@@ -156,8 +155,6 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 		ctl_operations_forget(&driver->operations);
 	if (current && work.known) {
 		ctl_hosts_advance(&round, &driver->hosts);
-		if (ctl_ledger_version(daemon->ledger) >= 8)
-			ctl_deletions_advance(&round, &driver->deletions);
 		if (!work.runs)
 			ctl_widen_advance(&round);
 		if (driver->hosts.count != 0) /* its second look needs a new picture */

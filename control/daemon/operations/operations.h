@@ -221,17 +221,6 @@ struct ctl_hosts {
 /** @param seen  at the look before; zeros again when somebody else was the controller. */
 void ctl_hosts_advance(const struct ctl_round *round, struct ctl_hosts *seen);
 
-/* ---- deletions.c ---- */
-
-/** The closed log that is deleted next. Begins as zeros. */
-struct ctl_deletions {
-	qr_group group; /* its first; 0: there is none */
-	qr_ns since;
-};
-
-/** Needs version 8 of the control state, whose log.delete spares a new log of the same name. */
-void ctl_deletions_advance(const struct ctl_round *round, struct ctl_deletions *seen);
-
 /* ---- widen.c ---- */
 
 /** Begin to add the replicas that the Kafka gateways' logs lack. No operation may be running. */

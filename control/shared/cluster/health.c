@@ -717,15 +717,14 @@ static void find_closed(const struct ctl_cluster *cluster, struct ctl_findings *
 		    strcmp(told, partition->name) == 0)
 			continue;
 		told = partition->name;
-		ctl_findings_add(
-			findings,
-			"%s/%u is closed, and serves no client: the deletion of its log "
-			"has not finished; %s run 'quorate log delete %s'",
-			partition->name, partition->partition,
-			leader->health.archive_wanted == WIRE_ARCHIVE_ALL
-				? "repair the archive, which lacks its end, and if the log stays,"
-				: "to finish it,",
-			partition->name);
+		ctl_findings_add(findings,
+				 "%s/%u is closed, and serves no client: the deletion of its log "
+				 "has not finished; %srun 'quorate log delete %s'",
+				 partition->name, partition->partition,
+				 leader->health.archive_wanted == WIRE_ARCHIVE_ALL
+					 ? "it waits for the archive, so repair that, and "
+					 : "",
+				 partition->name);
 	}
 }
 

@@ -57,12 +57,6 @@ enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout)
 	return is_behind ? QR_TIMED_OUT : QR_OK;
 }
 
-int ctl_ledger_version(struct ctl_ledger *ledger)
-{
-	(void)ledger;
-	return CTL_STATE_VERSION;
-}
-
 enum qr_error ctl_ledger_wait(struct ctl_ledger *ledger, uint64_t applied, qr_ns timeout)
 {
 	(void)ledger;
