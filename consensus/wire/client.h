@@ -103,6 +103,12 @@ static inline bool wire_has_policies(const struct wire_description *description)
 	return description->digest != 0 && description->digest % 2 == 0;
 }
 
+/** The node may not know all logs yet. Older clients only take the digest for one with policies. */
+static inline bool wire_is_incomplete(const struct wire_description *description)
+{
+	return description->digest != 0 && description->digest % 4 == 0;
+}
+
 void wire_put_describe(struct qr_writer *writer, const struct wire_describe *describe);
 QR_MUST_USE enum qr_error wire_get_describe(const struct wire_message *message,
 					    struct wire_describe *ret_describe);

@@ -12,7 +12,7 @@
 #define REPLACED_MAX 7u
 #define REPLACED_BITS 3
 
-enum { DELAYS_SLOW = 1, DELAYS_FULL = 2 };
+enum { DELAYS_SLOW = 1, DELAYS_FULL = 2, DELAYS_LACKS_LOGS = 4 };
 
 const char *const wire_disk_texts[] = {
 	[WIRE_DISK_WORKS] = "works",
@@ -84,8 +84,9 @@ void wire_put_delays(struct qr_writer *writer, const struct wire_delays *delays)
 	uint8_t *header = wire_message_begin(writer, (enum wire_type)WIRE_DELAYS, 0);
 
 	qr_write_u16(writer, delays->election_ms);
-	qr_write_u8(writer,
-		    (delays->is_slow ? DELAYS_SLOW : 0) | (delays->is_full ? DELAYS_FULL : 0));
+	qr_write_u8(writer, (delays->is_slow ? DELAYS_SLOW : 0) |
+				    (delays->is_full ? DELAYS_FULL : 0) |
+				    (delays->lacks_logs ? DELAYS_LACKS_LOGS : 0));
 	qr_write_u8(writer, delays->disk);
 	wire_message_end(writer, header, 0);
 }
@@ -103,6 +104,7 @@ struct wire_delays wire_next_delays(struct qr_reader *rest)
 		flags = qr_read_u8(&reader);
 		delays.is_slow = (flags & DELAYS_SLOW) != 0;
 		delays.is_full = (flags & DELAYS_FULL) != 0;
+		delays.lacks_logs = (flags & DELAYS_LACKS_LOGS) != 0;
 		delays.disk = (uint8_t)qr_earlier(qr_read_u8(&reader), WIRE_DISK_FAILS);
 	}
 	return delays;

@@ -36,6 +36,7 @@ struct wire_delays {
 	bool is_slow;	      /* other nodes have recently been much faster */
 	uint8_t disk;	      /* enum wire_disk */
 	bool is_full;	      /* the disk has no room for further appends */
+	bool lacks_logs;      /* the node may not know all logs yet */
 };
 
 /** One page, while it is written or read. Set `writer` or `reader`, and zero the rest. */

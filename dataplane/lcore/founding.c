@@ -13,6 +13,7 @@
  */
 #include "dataplane/config/text.h"
 #include "dataplane/lcore/history.h"
+#include "dataplane/lcore/layout.h"
 #include "dataplane/lcore/level.h"
 #include "dataplane/lcore/roster.h"
 
@@ -247,6 +248,7 @@ bool dp_process_watch_founding(struct dp_process *process)
 		struct dp_founding founding;
 
 		dp_host_update_level(host, false);
+		dp_host_spread_revisions(host);
 		again |= dp_host_watch_history(host);
 		if (host->heard != 0 || host->directory.is_first || host->directory.unproven)
 			be_heard(host);

@@ -13,12 +13,14 @@
 #include "consensus/base/crc.h"
 #include "consensus/wire/known.h"
 #include "dataplane/lcore/roster.h"
+#include "dataplane/node/cluster/revision.h"
 
 #include <stdlib.h>
 #include <sys/eventfd.h>
 
 /* More than the longest lines of all logs and ranges. Untouched pages cost nothing. */
 #define TEXT_BYTES_MAX (QR_PARTITIONS_MAX << 9)
+#define TEND_NS QR_SECOND
 
 struct dp_host_layout {
 	struct dp_layout published[2]; /* the one in force and the one before */
@@ -26,6 +28,7 @@ struct dp_host_layout {
 	uint8_t *inbox;
 	uint64_t refused;  /* the version that could not be applied last, */
 	uint64_t refusals; /* and how often */
+	qr_ns tend_at_ns;
 };
 
 /* ---- publishing ---- */
@@ -92,6 +95,14 @@ static char *fill(const struct dp_host *host, struct dp_layout *layout)
 	return text;
 }
 
+static bool began_empty(const struct dp_host *host)
+{
+	const struct store_roster *saved = &host->roster->saved;
+
+	return host->process->config.control_nodes != 0 && saved->log_count == 0 &&
+	       (host->directory.unproven || saved->lost_below == UINT32_MAX);
+}
+
 enum qr_error dp_host_open_layout(struct dp_host *host, struct dp_problem *problem)
 {
 	struct dp_host_layout *layout = calloc(1, sizeof(*layout));
@@ -99,8 +110,12 @@ enum qr_error dp_host_open_layout(struct dp_host *host, struct dp_problem *probl
 	host->layout = layout;
 	if (layout != NULL) {
 		layout->inbox = malloc(TEXT_BYTES_MAX + 1);
-		layout->published[0] =
-			(struct dp_layout){.inbox = layout->inbox, .inbox_bytes = TEXT_BYTES_MAX};
+		layout->published[0] = (struct dp_layout){
+			.inbox = layout->inbox,
+			.inbox_bytes = TEXT_BYTES_MAX,
+			.lacks_roster = host->roster->was_missing || began_empty(host),
+			.began_empty = began_empty(host),
+		};
 		layout->text = fill(host, &layout->published[0]);
 	}
 	if (layout == NULL || layout->inbox == NULL || layout->text == NULL)
@@ -141,6 +156,7 @@ static enum qr_error republish(struct dp_host *host, struct dp_problem *problem)
 	publish(host, next);
 	free(host->layout->text);
 	host->layout->text = text;
+	host->roster->has_new_revision = false;
 	return QR_OK;
 }
 
@@ -180,6 +196,26 @@ enum qr_error dp_host_set_timeline(struct dp_host *host, uint64_t timeline,
 }
 
 /* ---- learning from a peer ---- */
+
+void dp_host_spread_revisions(struct dp_host *host)
+{
+	qr_nodes wanted = 0;
+	struct dp_layout *next;
+
+	if (dp_clock_now() < host->layout->tend_at_ns)
+		return;
+	host->layout->tend_at_ns = dp_clock_now() + TEND_NS;
+	if (host->roster->has_new_revision)
+		(void)republish(host, &(struct dp_problem){""}); /* or else at the next call */
+	for (uint8_t c = 0; c < host->process->config.cores; c++)
+		wanted |= dp_core_take_newer_peers(host->runners[c].core);
+	if (wanted == 0)
+		return;
+	next = next_layout(host);
+	next->wanted = wanted;
+	next->wanted_count++;
+	publish(host, next);
+}
 
 void dp_runner_pass_layout(struct dp_runner *runner)
 {
@@ -282,15 +318,19 @@ static enum qr_error open_logs(struct dp_host *host, struct dp_lines_layout *lay
 	return dp_host_open_logs(host, logs + early, count - early, problem);
 }
 
-/** Deletions come first, because a new log may have the name of a deleted one. */
+/**
+ * Newer settings count in any layout. Deletions come before the other logs, because a new log may
+ * have the name of a deleted one.
+ */
 static enum qr_error apply(struct dp_host *host, uint64_t version, struct dp_lines_layout *layout,
 			   struct dp_problem *problem)
 {
 	const struct store_roster_ranges deleted = {layout->deleted, layout->deleted_count};
-	enum qr_error error = dp_host_set_layout(host, 0, &deleted, problem);
+	enum qr_error error = dp_roster_take_newer(host, layout->logs, layout->log_count, problem);
 
-	if (error == QR_OK)
-		error = dp_roster_take_newer(host, layout->logs, layout->log_count, problem);
+	if (error != QR_OK || version <= host->published->layout->version)
+		return error;
+	error = dp_host_set_layout(host, 0, &deleted, problem);
 	/* A hold for the archive begins even if the node refuses the rest, and ends last. */
 	if (error == QR_OK && layout->timeline != 0)
 		error = dp_host_set_timeline(host, layout->timeline, problem);
@@ -356,8 +396,7 @@ void dp_process_learn_layouts(struct dp_process *process)
 
 		if (count == host->published->layout->released)
 			continue;
-		if (fetched->version > host->published->layout->version)
-			learn(host, fetched);
+		learn(host, fetched);
 		next = next_layout(host);
 		next->released = count;
 		publish(host, next);

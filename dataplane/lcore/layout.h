@@ -42,6 +42,8 @@ qr_nodes dp_host_replicas_of(const struct dp_host *host, qr_group group);
  * again and again while dp_process_has_overdue.
  */
 int dp_process_wake_fd(const struct dp_process *process);
+/** Publish the node's newer settings, and ask for those of its peers. Call it every second. */
+void dp_host_spread_revisions(struct dp_host *host);
 /** Apply the layouts that the cores have fetched. */
 void dp_process_learn_layouts(struct dp_process *process);
 

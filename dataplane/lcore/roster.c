@@ -404,6 +404,16 @@ static bool follow_file(struct dp_host_roster *roster)
 	return has_changed;
 }
 
+/**
+ * On a full disk, only files that exist already can record a lower retention. After a restore,
+ * though, the next start would take an empty roster for the cluster's.
+ */
+static bool needs_empty_roster(const struct dp_host *host)
+{
+	return host->roster->saved.serial == 0 && host->process->config.control_nodes != 0 &&
+	       (host->published->history.flags & QR_HISTORY_GOVERNED) == 0;
+}
+
 /** From the configuration and the node's files. */
 static enum qr_error load(struct dp_host *host, struct dp_problem *problem)
 {
@@ -415,6 +425,7 @@ static enum qr_error load(struct dp_host *host, struct dp_problem *problem)
 	error = store_roster_load(&host->directory, &roster->saved, &host->cause);
 	if (error != QR_OK)
 		return dp_host_explain(host, error, problem);
+	roster->was_missing = roster->saved.serial == 0;
 	is_edited = follow_file(roster);
 	learn(roster);
 	error = dp_roster_check_names(&host->process->config, host->node, &roster->saved, problem);
@@ -422,9 +433,7 @@ static enum qr_error load(struct dp_host *host, struct dp_problem *problem)
 		error = dp_roster_check_places(roster, host->node, problem);
 	if (error == QR_OK && host->directory.lost_data)
 		error = dp_host_lose_made(host, problem);
-	/* On a full disk, only files that exist already can record a lower retention. */
-	if (error == QR_OK && (is_edited || (roster->saved.serial == 0 &&
-					     host->process->config.control_nodes != 0))) {
+	if (error == QR_OK && (is_edited || needs_empty_roster(host))) {
 		store_roster_copy(&roster->next, &roster->saved);
 		(void)save(host, &(struct dp_problem){""});
 	}
@@ -496,6 +505,7 @@ static void note(struct dp_host *host, const struct store_roster_log *log,
 			   !dp_roster_is_changed(host->roster, log->group);
 	if (known != NULL) {
 		QR_ASSERT(log->revision >= known->revision);
+		host->roster->has_new_revision |= log->revision > known->revision;
 		new.left = known->left || (qr_nodes_has(known->hosts, host->node) && !hosts);
 		new.waits = known->waits || !hosts;
 	} else {

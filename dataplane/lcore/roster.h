@@ -34,6 +34,8 @@ struct dp_host_roster {
 	struct store_roster saved; /* what the files say: logs that were made or changed since, */
 	qr_ns save_again_ns;	   /* unless a save has failed: it is undone then; 0: none */
 	struct store_roster next;  /* what they are to say */
+	bool was_missing;	   /* at the start, the directory had no roster */
+	bool has_new_revision;	   /* that the published layout lacks */
 	uint32_t known_count;
 	struct store_roster_log *known; /* both, as they are in force; ascending */
 

@@ -201,12 +201,14 @@ static void change_group(struct dp_core *core, struct dp_group *group,
 			 const struct dp_partition *partition)
 {
 	QR_ASSERT(group->phase != DP_PHASE_CLOSING);
-	if (qr_settings_diff(&group->config.settings, &partition->config.settings) != 0) {
+	if (qr_settings_diff(&group->config.settings, &partition->config.settings) != 0 ||
+	    dp_revision_is_stale(group)) {
 		dp_rest_wake(core, group);
 		group->leader.expiry.next_ns = 0;
 	}
 	group->config.replicas = partition->config.replicas;
 	group->config.settings = partition->config.settings;
+	group->config.revision = partition->config.revision;
 }
 
 static void close_removed(struct dp_core *core, const struct dp_roster *roster)

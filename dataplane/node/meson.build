@@ -37,6 +37,7 @@ qr_node_sources = files(
   'cluster/level.c',
   'cluster/paths.c',
   'cluster/peers.c',
+  'cluster/revision.c',
   'create.c',
   'edge/admit.c',
   'edge/callers.c',

@@ -68,14 +68,16 @@ static enum qr_error receive_consensus(struct dp_core *core, struct dp_group *gr
 	struct qr_message received;
 	struct qr_event event = {.kind = QR_EVENT_MESSAGE, .message = &received};
 	enum qr_error error = wire_get_raft(message, &received);
+	uint64_t level;
 
 	if (error != QR_OK)
 		return error;
 	received.from = peer->config.node;
 	received.to = core->config.node;
-	dp_level_hear(peer, &received);
+	level = dp_level_hear(core, peer, &received);
 	if (peer->is_outdated)
 		return QR_VERSION;
+	dp_revision_hear(core, group, peer, &received, level);
 	if (group->phase == DP_PHASE_LOST) {
 		dp_forget_heard(core, group, &received);
 		return QR_OK;

@@ -116,6 +116,7 @@ struct dp_group {
 
 	struct dp_cached_log cached;
 	struct dp_cleaning cleaning;
+	struct dp_peer_revision newest;
 	qr_index archived;			 /* the archive's mark, */
 	uint64_t archived_timeline;		 /* which counts only in this timeline, */
 	qr_ns archived_until_ns;		 /* and until this time */

@@ -219,7 +219,7 @@ cluster_tests = {
   'resizing': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'restart': {'timeout': 180},
   'sections': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
-  'revisions': {'timeout': 300},
+  'revisions': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'expiry': {'timeout': 400},
   'retention': {'timeout': 300},
   'linearizable': {'timeout': 600, 'tools': ['go', 'nft'], 'needs': [libquorate.get_shared_lib()]},

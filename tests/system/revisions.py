@@ -3,9 +3,11 @@
 
 import pathlib
 import re
+import shutil
+import subprocess
 
 import tap
-from cluster import wait_for
+from cluster import Daemons, wait_for
 from dynamic import FIRST, ask, opening, tell
 from tap import check, equal
 
@@ -70,5 +72,63 @@ def sections():
     equal([row(nodes, node, 1) for node in (1, 2)], [("1,2", "500", 3)] * 2, "the rows")
 
 
+def a_missed_change():
+  """A leader that has missed a change fetches it from a follower, although no layout has a higher version"""
+  with make() as nodes:
+    nodes.start()
+    nodes.wait_healthy()
+    tell(nodes, offer(100, 1))
+    leader = nodes.leader("orders")
+    tell(nodes, offer(1 << 30, 2), [3 - leader])
+    wait_for(lambda: row(nodes, leader)[1:] == (str(1 << 30), 2), 60, "the newer row on the leader")
+
+
+def an_old_backup():
+  """Nodes that were restored without a roster are unhealthy and deny no log, also after a restart, until a daemon tells them"""
+  with make() as nodes, Daemons(nodes) as daemons:
+    nodes.start()
+    daemons.start()
+    nodes.wait_healthy()
+    nodes.quorate("log", "create", "orders")
+    nodes.quorate("append", "orders", input=b"one\n")
+    nodes.wait_converged("orders")
+    nodes.quorate("backup", nodes.data(1), "-o", backup := f"{nodes.directory}/backup")
+    for node in nodes.nodes:
+      daemons.kill(node)
+    nodes.kill_all()
+    for node in nodes.nodes:
+      shutil.rmtree(nodes.data(node))
+      nodes.quorate("recover", backup, "--node", str(node), "--yes")
+      for roster in pathlib.Path(nodes.data(node)).glob("roster*"):
+        roster.unlink()
+    for _ in range(2):
+      nodes.stop()
+      nodes.start()
+      nodes.leader()
+      status = nodes.quorate("status", check=False)
+      check(status.returncode != 0 and b"has not been told its logs" in status.stdout + status.stderr, f"{status}")
+      read = nodes.quorate("read", "orders", "--timeout", "2", check=False)
+      check(b"cannot tell whether log 'orders' exists" in read.stderr, f"{read}")
+    reader = nodes.popen("read", "orders", "--timeout", "60", stdout=subprocess.PIPE)
+    daemons.start()
+    equal(reader.communicate(timeout=90)[0], b"one\n", "what a waiting reader gets")
+    nodes.wait_healthy()
+    check(b"no log 'other'" in nodes.quorate("read", "other", check=False).stderr, "an absent log is denied")
+
+
+def lost_disks():
+  """Two nodes that have lost their disks do not deny a log that only the third one knows"""
+  with make() as nodes:
+    nodes.start()
+    nodes.wait_healthy()
+    tell(nodes, offer(100, 1))
+    nodes.stop()
+    for node in (1, 2):
+      shutil.rmtree(nodes.data(node))
+    nodes.start(1, 2, flags=("--lost-data",))
+    read = nodes.quorate("read", "orders", "--timeout", "2", check=False)
+    check(b"cannot tell whether log 'orders' exists" in read.stderr, f"{read}")
+
+
 if __name__ == "__main__":
-  tap.run([offers, peers, sections])
+  tap.run([offers, peers, sections, a_missed_change, an_old_backup, lost_disks])

@@ -5,6 +5,7 @@ import contextlib
 import json
 import os
 import subprocess
+import time
 
 import archiving
 import journal
@@ -104,9 +105,6 @@ def rolling_upgrade():
         equal(machines.count_in(client, "counter"), count, "the state of a new instance")
         check(b"UPGRADE NOT CONFIRMED" in nodes.quorate("status", check=False).stdout, "no reminder")
         equal(json.loads(confirm(nodes, daemons, 1, "-o", "json").stdout)["before"], "0.5.0", "the release whose formats the cluster kept")
-        change(nodes, daemons, 3, released)
-        nodes.build = tap.BUILD
-        check(b"OLDER RELEASE: node 3" in nodes.quorate("status").stdout, "no warning of a node that went back after the confirmation")
         nodes.wait_progress()
         for source in sources:
             source.finish()
@@ -115,6 +113,24 @@ def rolling_upgrade():
         for reader in readers:
             reader.finish(lines)
         stop_and_compare(nodes)
+
+
+def a_confirmed_cluster_ignores_the_previous_release():
+    """A node that goes back after the confirmation gets no records, and the cluster is unhealthy until it is upgraded again"""
+    with tap.running_cluster() as nodes:
+        nodes.wait_healthy()
+        nodes.stop(3)
+        nodes.build = released_build()
+        nodes.start(3)
+        nodes.build = tap.BUILD
+        wait_for_data(lambda: b"OLDER RELEASE: node 3" in nodes.quorate("status", check=False).stderr, 60, "the finding")
+        time.sleep(2)  # for its first heartbeat or vote
+        nodes.stop(1)
+        refused = nodes.quorate("append", "demo", "--timeout", "5", input=b"one\n", check=False)
+        check(refused.returncode != 0, "the older node has completed a quorum")
+        nodes.stop()
+        nodes.start()
+        nodes.wait_healthy()
 
 
 def the_archive_passes_between_builds():
@@ -296,4 +312,5 @@ def a_rolling_upgrade_from_an_older_release_loses_nothing():
 if __name__ == "__main__":
     os.environ["QUORATE_TEST_IDLE"] = ""
     tap.run([rolling_upgrade, the_archive_passes_between_builds, halves_of_both_builds, either_build_leads, journals_pass_between_builds,
+             a_confirmed_cluster_ignores_the_previous_release,
              an_older_cluster_can_go_back_to_the_previous_release, a_rolling_upgrade_from_an_older_release_loses_nothing])

@@ -492,6 +492,7 @@ static void take_status(struct dp_ask *ask, const struct dp_answer *answer)
 	member->level = answer->level;
 	member->delays.is_slow |= answer->delays.is_slow;
 	member->delays.is_full |= answer->delays.is_full;
+	member->delays.lacks_logs |= answer->delays.lacks_logs;
 	member->delays.disk = answer->delays.disk;
 	if (member->delays.election_ms < answer->delays.election_ms)
 		member->delays.election_ms = answer->delays.election_ms;
@@ -698,6 +699,10 @@ bool ctl_cluster_lists_all_logs(const struct ctl_cluster *cluster)
 	const struct qr_configuration *control = ctl_cluster_members(cluster, 0);
 	qr_nodes present = ctl_cluster_answering(cluster);
 
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (cluster->members[i].delays.lacks_logs)
+			present &= ~qr_nodes_of(cluster->members[i].endpoint.node);
+	}
 	if (present == 0 || !cluster->is_described)
 		return false;
 	if (control == NULL)

@@ -7,6 +7,7 @@
 #include "control/shared/base/json.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/upgrade.h"
 #include "control/shared/cluster/verdict.h"
 #include "control/shared/cluster/waiting.h"
 
@@ -201,13 +202,25 @@ static bool find_unsupported(const struct ctl_cluster *cluster, struct ctl_findi
 	bool is_found = false;
 
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (!cluster->members[i].is_unsupported)
+		const struct ctl_member *member = &cluster->members[i];
+
+		if (ctl_upgrade_excludes(cluster, member)) {
+			ctl_findings_add(
+				findings,
+				"OLDER RELEASE: node %u runs release %s, but the cluster has "
+				"confirmed %s, so the other nodes ignore it; upgrade that machine",
+				member->endpoint.node,
+				wire_level_row(member->level.newest)->release,
+				wire_level_row(ctl_upgrade_level(cluster))->release);
+			is_found = true;
+		}
+		if (!member->is_unsupported)
 			continue;
 		ctl_findings_add(findings,
 				 "node %u runs a release before 0.5.0, which cannot serve beside "
 				 "this one; upgrade it as " QUORATE_DOCDIR
 				 "/operations/upgrading.md says",
-				 cluster->members[i].endpoint.node);
+				 member->endpoint.node);
 		is_found = true;
 	}
 	return is_found;
@@ -521,6 +534,16 @@ static const char *advice(const struct ctl_member *member, enum qr_error conditi
 		       "sessions, than its configuration says: put those back";
 	}
 	return "restart that node, and look at its disk (dmesg) if it happens again";
+}
+
+static void find_missing_roster(const struct ctl_member *member, struct ctl_findings *findings)
+{
+	if (!member->delays.lacks_logs)
+		return;
+	ctl_findings_add(findings,
+			 "node %u was restored or began empty, and has not been told its logs yet; "
+			 "start quorate-controld beside it",
+			 member->endpoint.node);
 }
 
 static void find_bad_disk(const struct ctl_member *member, struct ctl_findings *findings)
@@ -848,6 +871,7 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 		if (judges_links)
 			find_cut_off(&cluster->members[i], ret_findings);
 		find_bad_disk(&cluster->members[i], ret_findings);
+		find_missing_roster(&cluster->members[i], ret_findings);
 	}
 	find_leaderless(cluster, ret_findings);
 	ctl_waiting_find_blocked(cluster, ret_findings);

@@ -28,6 +28,12 @@ unsigned ctl_upgrade_level(const struct ctl_cluster *cluster)
 	return (unsigned)level;
 }
 
+bool ctl_upgrade_excludes(const struct ctl_cluster *cluster, const struct ctl_member *member)
+{
+	return member->level.newest != WIRE_LEVEL_UNKNOWN &&
+	       member->level.newest < ctl_upgrade_level(cluster);
+}
+
 /* The nodes whose control daemons are known to run this release or a later one. */
 static qr_nodes current_daemons(const struct ctl_cluster *cluster)
 {
@@ -59,15 +65,6 @@ void ctl_upgrade_remind(const struct ctl_cluster *cluster, struct ctl_findings *
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
 		const struct ctl_member *member = &cluster->members[i];
 
-		if (member->level.newest != WIRE_LEVEL_UNKNOWN && member->level.newest < level) {
-			ctl_findings_add(
-				warnings,
-				"OLDER RELEASE: node %u runs release %s, but the cluster has "
-				"confirmed %s; upgrade that machine",
-				member->endpoint.node,
-				wire_level_row(member->level.newest)->release,
-				wire_level_row(level)->release);
-		}
 		if (member->level.newest <= level ||
 		    (level == WIRE_LEVEL_UNKNOWN &&
 		     member->cores[0].status.uptime_ns < FOUNDING_NS))

@@ -7,6 +7,8 @@
 
 /** The highest level that a node has confirmed; WIRE_LEVEL_UNKNOWN if none has reported one. */
 unsigned ctl_upgrade_level(const struct ctl_cluster *cluster);
+/** True if the member's release is older than the confirmed one, so that its peers ignore it. */
+bool ctl_upgrade_excludes(const struct ctl_cluster *cluster, const struct ctl_member *member);
 /** True if a node has started so recently that its daemon may not have reported to it yet. */
 bool ctl_upgrade_awaits_daemon(const struct ctl_cluster *cluster);
 /** Add the reminder of an unconfirmed upgrade, if one is due. */

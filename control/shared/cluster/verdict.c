@@ -1,6 +1,7 @@
 /* Judges a picture of the cluster (verdict.h). Owns nothing. */
 #include "control/shared/cluster/verdict.h"
 #include "control/shared/base/clock.h"
+#include "control/shared/cluster/upgrade.h"
 
 #include <poll.h>
 
@@ -136,7 +137,10 @@ enum ctl_verdict ctl_verdict_node(const struct ctl_cluster *cluster,
 		return ctl_cluster_uses(cluster, node) ? CTL_VERDICT_AWAY : CTL_VERDICT_UNUSED;
 	if (present < member->endpoint.cores)
 		return CTL_VERDICT_PARTIAL;
-	if (ctl_cluster_is_cut_off(member) || member->is_unsupported)
+	if (member->delays.lacks_logs)
+		verdict = worse(verdict, CTL_VERDICT_STARTING);
+	if (ctl_cluster_is_cut_off(member) || member->is_unsupported ||
+	    ctl_upgrade_excludes(cluster, member))
 		verdict = worse(verdict, CTL_VERDICT_CUT_OFF);
 	for (uint32_t i = 0; i < cluster->replica_count; i++) {
 		const struct wire_status_group *report = &cluster->replicas[i].group;

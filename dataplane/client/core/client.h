@@ -57,6 +57,8 @@ struct dp_outcome {
 	struct dp_reason reason;
 };
 
+#define DP_UNREADY_PAUSE_NS (100 * QR_MS) /* between rounds while a node lacks logs */
+
 /** The rounds that fetch the description (metadata.c). */
 struct dp_metadata {
 	uint64_t wanted;
@@ -77,13 +79,15 @@ struct dp_metadata {
 	uint32_t *by_name;	      /* a hash table of the partitions' positions, each plus 1 */
 	struct wire_policy *policies; /* by position; NULL: no log has one */
 	qr_node source;
-	qr_nodes witnesses; /* the nodes that answered in the last successful round */
+	qr_nodes witnesses; /* the nodes that answered in the last successful round, */
+	qr_nodes unready;   /* apart from these, which may not know all logs yet */
 
 	/* the running round */
 	enum dp_depth depth;
 	qr_ns until_ns;
 	qr_nodes asked;
 	qr_nodes answered;
+	qr_nodes incomplete;  /* of those that answered */
 	qr_ns grace_until_ns; /* for the nodes that have not answered; 0 before the first answer */
 	qr_node newest_from;
 	bool is_newest_direct;		/* it answered at the address that the nodes announce */

@@ -3,7 +3,7 @@
  *
  * A lookup that misses waits for a round that starts after its request. It reports that a log does
  * not exist only if a majority of the nodes has answered in that round. A node that is cut off may
- * never have heard of the log.
+ * never have heard of the log. A node that has yet to be told its logs does not count.
  */
 #include "dataplane/client/core/client.h"
 
@@ -69,6 +69,15 @@ static int explain_miss(struct quorate_client *client, struct dp_lookup_state *l
 		return DP_REFUSE(QR_NOT_FOUND,
 				 "log '%.*s' does not exist: 'quorate log list' shows the logs",
 				 DP_LOG_BYTES, log);
+	}
+	/* A round that starts too late would hide the cause behind a timeout. */
+	if (client->metadata.unready != 0 &&
+	    dp_time_left(lookup->until_ns) < 4 * DP_UNREADY_PAUSE_NS) {
+		return DP_REFUSE(
+			QR_NO_QUORUM,
+			"cannot tell whether log '%.*s' exists, because node %u has not been told "
+			"its logs yet: start quorate-controld, or see 'quorate status'",
+			DP_LOG_BYTES, log, __builtin_ctzll(client->metadata.unready));
 	}
 	if (dp_time_now() < lookup->until_ns)
 		return request(client, lookup, DP_DEPTH_ALL);

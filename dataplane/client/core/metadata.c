@@ -142,6 +142,7 @@ static void reset_round(struct quorate_client *client)
 	metadata->count = 0;
 	metadata->asked = 0;
 	metadata->answered = 0;
+	metadata->incomplete = 0;
 	metadata->grace_until_ns = 0;
 }
 
@@ -150,8 +151,10 @@ static void end_round(struct quorate_client *client, enum qr_error error)
 	struct dp_metadata *metadata = &client->metadata;
 
 	QR_ASSERT(metadata->started == metadata->ended + 1);
-	if (error == QR_OK)
-		metadata->witnesses = metadata->answered;
+	if (error == QR_OK) {
+		metadata->witnesses = metadata->answered & ~metadata->incomplete;
+		metadata->unready = metadata->incomplete;
+	}
 	reset_round(client);
 	metadata->ended = metadata->started;
 	metadata->ended_ns = dp_time_now();
@@ -295,6 +298,8 @@ static void note_answer(struct quorate_client *client, const struct dp_answer *a
 		metadata->is_newest_direct = true;
 	}
 	metadata->answered |= qr_nodes_of(answer->from);
+	if (wire_is_incomplete(page))
+		metadata->incomplete |= qr_nodes_of(answer->from);
 }
 
 static void on_node_answer(void *context, const struct dp_answer *answer)
@@ -386,7 +391,7 @@ static qr_ns next_round_ns(const struct quorate_client *client)
 	const struct dp_metadata *metadata = &client->metadata;
 
 	if (metadata->wanted > metadata->started)
-		return 0;
+		return metadata->unready != 0 ? metadata->ended_ns + DP_UNREADY_PAUSE_NS : 0;
 	if (LIST_EMPTY(&client->producers) && LIST_EMPTY(&client->readers) &&
 	    client->first_task == NULL)
 		return UINT64_MAX;

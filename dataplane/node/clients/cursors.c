@@ -352,6 +352,10 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 
 	if (wire_is_base_cursor(request->name))
 		dp_cleaning_hear(core, group, request);
+	/* A new base deletes records, and newer settings may have ended compaction. */
+	if (status == QR_OK && writes && wire_is_base_cursor(request->name) &&
+	    dp_revision_is_stale(group))
+		status = QR_BUSY;
 	if (status == QR_OK && writes && asker.is_claimed)
 		status = QR_BUSY;
 	if (status == QR_OK && writes) {

@@ -4,7 +4,8 @@
  *
  * A node offers its version to each peer until that peer reports one that is at least as high, so
  * nodes that agree exchange nothing. A node that is behind fetches the newest text piece by piece
- * into the inbox. The main thread applies the text, and publishes the new version.
+ * into the inbox. The main thread applies the text, and publishes the new version. It may also ask
+ * for a peer's text because of newer settings in it (revision.c).
  *
  * A crash loses memory only. Peers notice the new incarnation and offer again.
  */
@@ -102,6 +103,9 @@ static void choose_source(struct dp_core *core, const struct dp_layout *own)
 
 	if (own->released != exchange->fetched.count)
 		return;
+	if (exchange->wanted_count != own->wanted_count)
+		exchange->wanted |= own->wanted;
+	exchange->wanted_count = own->wanted_count;
 	if (core->now_ns < exchange->fetched_ns + REFETCH_NS && exchange->fetched.version > newest)
 		newest = exchange->fetched.version;
 	for (uint32_t p = 0; p < core->peer_count; p++) {
@@ -112,6 +116,9 @@ static void choose_source(struct dp_core *core, const struct dp_layout *own)
 			exchange->source = core->peers[p].config.node;
 		}
 	}
+	exchange->is_wanted = exchange->source == 0 && exchange->wanted != 0;
+	if (exchange->is_wanted)
+		exchange->source = qr_nodes_take(&exchange->wanted);
 	exchange->received_bytes = 0;
 	exchange->unanswered = 0;
 	exchange->fetch_at_ns = core->now_ns + HEAD_START_NS;
@@ -122,11 +129,13 @@ static void fetch(struct dp_core *core, const struct dp_layout *own)
 	struct dp_layout_exchange *exchange = &core->cluster.layout;
 	const struct dp_peer *peer = dp_core_find_peer(core, exchange->source);
 
-	if (peer == NULL || state_of(core, peer)->version <= own->version) {
+	if (peer == NULL ||
+	    (!exchange->is_wanted && state_of(core, peer)->version <= own->version)) {
 		exchange->source = 0;
 		choose_source(core, own);
 	} else if (exchange->unanswered == RESENDS_MAX) {
 		state_of(core, peer)->version = 0; /* until the peer offers it again */
+		exchange->is_wanted = false;
 	} else if (core->now_ns >= exchange->fetch_at_ns) {
 		send_to(core, peer, WIRE_LAYOUT_FETCH, exchange->received_bytes, false);
 		exchange->unanswered++;
@@ -164,6 +173,32 @@ static void take_piece(struct dp_core *core, const struct dp_layout *own,
 		exchange->fetched_ns = core->now_ns;
 	}
 	exchange->source = 0;
+}
+
+/*
+ * Any version comes from a control daemon that has listed all logs. A cluster may never have run a
+ * daemon, so an empty node also trusts its list once half of the nodes have offered it none.
+ */
+bool dp_layout_is_incomplete(const struct dp_core *core)
+{
+	const struct dp_layout *own = core->published != NULL ? core->published->layout : NULL;
+	uint32_t peer_count = qr_nodes_count(dp_core_peers(core));
+	uint32_t heard_count = 0;
+
+	if (own == NULL || own->version != 0 || !own->lacks_roster)
+		return false;
+	if (dp_history_awaits_settings(core))
+		return true;
+	if (!own->began_empty || core->published->proven)
+		return false;
+	for (uint32_t p = 0; p < core->peer_count; p++) {
+		const struct dp_peer *peer = &core->peers[p];
+
+		if (core->cluster.layout.peers[peer->config.node].version != 0)
+			return true;
+		heard_count += peer->heard_ns != 0;
+	}
+	return heard_count < peer_count && 2 * heard_count <= peer_count;
 }
 
 /* ---- the turn ---- */

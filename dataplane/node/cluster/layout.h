@@ -16,6 +16,11 @@ struct dp_layout {
 	uint8_t *inbox;
 	uint32_t inbox_bytes;
 	uint64_t released;
+	/* Whenever the count rises, core 0 fetches these peers' texts, whatever their versions. */
+	qr_nodes wanted;
+	uint64_t wanted_count;
+	bool lacks_roster; /* at its start, the node had no list of the logs that commands created */
+	bool began_empty;  /* and it may have had one before */
 };
 
 /** The text in the inbox. */
@@ -44,9 +49,12 @@ struct dp_layout_exchange {
 	struct dp_layout_peer peers[QR_NODE_MAX + 1]; /* by node number */
 	uint64_t offered;			      /* the version that the offers are for */
 	qr_ns look_at_ns;
+	qr_nodes wanted; /* not fetched yet */
+	uint64_t wanted_count;
 
 	/* the running fetch */
 	qr_node source; /* 0: no fetch is running */
+	bool is_wanted; /* the source's version need not be higher */
 	uint32_t crc;
 	uint32_t received_bytes;
 	uint32_t unanswered;
@@ -56,6 +64,8 @@ struct dp_layout_exchange {
 	qr_ns fetched_ns;
 };
 
+/** True while the node may not know all logs, because it was restored or has lost its data. */
+bool dp_layout_is_incomplete(const struct dp_core *core);
 void dp_layout_pump(struct dp_core *core);
 /** Returns false if the datagram is not a LAYOUT message. */
 bool dp_layout_receive(struct dp_core *core, const struct dp_peer *peer,

@@ -2,8 +2,9 @@
  * Each node adopts the highest level that any peer has, so the level reaches nodes that join, lose
  * their disks, or miss the confirmation. Only core 0 talks to peers.
  *
- * A peer that is older than the previous release is *outdated*. It would break rules that it does
- * not know, so from its first heartbeat on, the groups ignore it as if it were down.
+ * A peer that is older than the previous release, or than the confirmed level, is *outdated*. It
+ * would break rules that it does not know. So from its first heartbeat or vote on, the groups ignore
+ * it as if it were down.
  *
  * A crash forgets what the main thread has not stored yet (dataplane/lcore/level.c).
  */
@@ -33,20 +34,39 @@ static bool is_heartbeat(const struct qr_message *message)
 	return message->kind == QR_MESSAGE_HEARTBEAT || message->kind == QR_MESSAGE_HEARTBEAT_REPLY;
 }
 
-void dp_level_announce(struct qr_message *message)
+bool dp_level_is_announced_in(const struct qr_message *message)
 {
-	if (!is_heartbeat(message))
-		return;
-	message->log_term = STORE_FORMAT_PAGED;
-	message->last = message->next_term = ~qr_nodes_of(0); /* the nodes that support it */
+	return message->kind != QR_MESSAGE_APPEND && message->kind != QR_MESSAGE_APPEND_REPLY &&
+	       message->kind != QR_MESSAGE_SNAPSHOT && message->kind != QR_MESSAGE_RECALL_REPLY;
 }
 
-void dp_level_hear(struct dp_peer *peer, struct qr_message *message)
+/* Release 0.5.0 reads a heartbeat's level as a log format, and `last` as the nodes that have it. */
+void dp_level_announce(struct qr_message *message)
 {
-	if (!is_heartbeat(message))
-		return;
-	peer->is_outdated = message->log_term < STORE_FORMAT_PAGED;
-	message->log_term = message->last = message->next_term = 0;
+	if (is_heartbeat(message)) {
+		message->log_term = WIRE_LEVEL_NEWEST;
+		message->last = ~qr_nodes_of(0);
+	} else if (dp_level_is_announced_in(message)) {
+		message->last = WIRE_LEVEL_NEWEST;
+	}
+}
+
+uint64_t dp_level_hear(const struct dp_core *core, struct dp_peer *peer, struct qr_message *message)
+{
+	uint8_t confirmed = core->published != NULL ? core->published->level.confirmed : 0;
+	uint64_t needed = qr_later(confirmed, WIRE_LEVEL_OLDEST);
+	uint64_t level = WIRE_LEVEL_UNKNOWN;
+
+	if (is_heartbeat(message)) {
+		level = message->log_term;
+		peer->is_outdated = level < needed;
+		message->log_term = message->last = 0;
+	} else if (dp_level_is_announced_in(message)) {
+		level = qr_later(message->last, WIRE_LEVEL_0_5_0); /* which names none here */
+		peer->is_outdated |= level < needed;
+		message->last = 0;
+	}
+	return level;
 }
 
 void dp_level_forget(struct dp_core *core, struct dp_peer *peer)

@@ -20,10 +20,13 @@ uint8_t dp_core_learned_level(const struct dp_core *core);
 /** The log format of the entries that a leader opens now. */
 enum store_format dp_level_format(const struct dp_core *core);
 
-/** Add to a heartbeat, or to its reply, what release 0.5.0 expects to hear about log formats. */
+/** True for heartbeats and elections, whose fields `last` and `next_term` are the node's to use. */
+bool dp_level_is_announced_in(const struct qr_message *message);
+/** Add this release's level to such a message. */
 void dp_level_announce(struct qr_message *message);
-/** Note from a heartbeat, or from its reply, whether the peer is outdated. */
-void dp_level_hear(struct dp_peer *peer, struct qr_message *message);
+/** Note whether the peer is outdated. Returns its level, or 0 if the message does not show it. */
+uint64_t dp_level_hear(const struct dp_core *core, struct dp_peer *peer,
+		       struct qr_message *message);
 /** The node has restarted or left, so it may have another release or an empty directory. */
 void dp_level_forget(struct dp_core *core, struct dp_peer *peer);
 

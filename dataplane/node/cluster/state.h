@@ -9,6 +9,7 @@
 #include "dataplane/node/cluster/layout.h"
 #include "dataplane/node/cluster/level.h"
 #include "dataplane/node/cluster/paths.h"
+#include "dataplane/node/cluster/revision.h"
 
 struct dp_cluster {
 	uint64_t wall_ns; /* wall clock at wall_at_ns */
@@ -17,6 +18,7 @@ struct dp_cluster {
 	struct dp_history history;
 	struct dp_levels levels;
 	struct dp_layout_exchange layout;
+	qr_nodes newer_peers; /* revision.c; another thread takes them */
 	struct dp_contact contact;
 	struct dp_delays delays;
 	qr_nodes suspects; /* leaders to probe in this turn: gone.c */

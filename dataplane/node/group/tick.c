@@ -88,6 +88,7 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 	if (core->now_ns >= group->reminder_ns) {
 		group->reminder_ns = UINT64_MAX;
 		dp_snapshot_tick(core, group);
+		dp_revision_tick(core, group);
 		dp_retain_tick(core, group);
 		dp_shrink_tick(core, group);
 	}

@@ -70,6 +70,8 @@ qr_offset dp_cleaning_expired_end(const struct dp_core *core, const struct dp_gr
 
 qr_offset dp_cleaning_first_unread(const struct dp_group *group)
 {
+	if (dp_revision_is_stale(group))
+		return dp_group_start(group);
 	/* A state machine needs all its records, until its instances trim them. */
 	if (dp_cursors_mark_machine(&group->partition->cursors))
 		return dp_group_start(group);

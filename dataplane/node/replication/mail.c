@@ -69,6 +69,7 @@ static void enqueue(struct dp_core *core, const struct dp_group *group,
 	mail->message.rests = message->kind == QR_MESSAGE_HEARTBEAT
 				      ? group->may_rest
 				      : message->kind == QR_MESSAGE_HEARTBEAT_REPLY && group->rests;
+	dp_revision_announce(group, &mail->message);
 	if (message->kind == QR_MESSAGE_HEARTBEAT) /* for repair/forget.c */
 		mail->message.index = group->delays.election_ns;
 	if (message->kind == QR_MESSAGE_APPEND_REPLY)

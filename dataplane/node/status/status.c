@@ -458,6 +458,7 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 		.is_slow = dp_core_is_slow(core),
 		.is_full =
 			core->disk_total_bytes != 0 && dp_core_usable_bytes(core) < QR_FULL_BYTES,
+		.lacks_logs = dp_layout_is_incomplete(core),
 	};
 	struct wire_status_reply reply;
 
@@ -535,7 +536,8 @@ void dp_status_put_description(struct dp_core *core, struct qr_writer *writer,
 
 	if (roster != NULL) {
 		page.total = roster->count;
-		page.digest = roster->digest;
+		page.digest =
+			dp_layout_is_incomplete(core) ? (roster->digest | 1) << 2 : roster->digest;
 		page.version =
 			core->published->layout != NULL ? core->published->layout->version : 0;
 	}

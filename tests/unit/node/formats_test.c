@@ -133,6 +133,32 @@ static void an_outdated_peer_is_ignored_until_it_restarts(void **state)
 	assert_int_equal(group()->status->leader, 1);
 }
 
+/** A request for a vote, as release 0.5.0 sends it. */
+static void ask_for_vote_without_level(qr_node from)
+{
+	const struct qr_message vote = {
+		.kind = QR_MESSAGE_VOTE, .term = group()->status->term + 1, .transfer = true};
+	struct qr_writer writer = begin();
+
+	wire_put_raft(&writer, group()->config.group, &vote);
+	rig_send(rig, from, &writer);
+}
+
+static void the_previous_release_takes_part_only_until_the_confirmation(void **state)
+{
+	qr_term term = group()->status->term;
+
+	(void)state;
+	rig->published.level.confirmed = WIRE_LEVEL_OLDEST;
+	ask_for_vote_without_level(3);
+	assert_int_equal(group()->status->term, term + 1);
+	rig->published.level.confirmed = WIRE_LEVEL_NEWEST;
+	ask_for_vote_without_level(3);
+	claim_leadership(1, STORE_FORMAT_PAGED);
+	assert_int_equal(group()->status->term, term + 1);
+	assert_int_equal(rig->core->stats.drops[WIRE_DROP_VERSION], 2);
+}
+
 static void an_outdated_client_gets_times_but_no_records(void **state)
 {
 	(void)state;
@@ -295,6 +321,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		STORY(a_log_has_format_4_from_its_first_entry),
 		STORY(an_outdated_peer_is_ignored_until_it_restarts),
+		STORY(the_previous_release_takes_part_only_until_the_confirmation),
 		STORY(an_outdated_client_gets_times_but_no_records),
 		STORY(a_node_learns_no_level_below_the_previous_release),
 		STORY(only_a_holder_of_the_key_confirms_an_upgrade),
