@@ -218,6 +218,12 @@ static bool begin_host(struct sim_world *world, uint32_t number, qr_ns until_ns)
 	case SIM_FAULT_LEAVE:
 		return sim_members_drain(world, number);
 	case SIM_FAULT_RULES:
+		if (fault->amount >> 30 == 0) /* node a misses this change, and later ones */
+			world->logs.rows.without_daemon |= qr_nodes_of(fault->a);
+		if (fault->amount >> 29 == 7) {
+			sim_rows_rewind(world);
+			return true;
+		}
 		sim_logs_set_rules(world, sim_groups_pick(world->logs.live, fault->amount >> 16),
 				   sim_plan_rules(world->plan, fault->amount));
 		return true;

@@ -56,8 +56,8 @@ void sim_logs_init(struct sim_world *world)
 		world->nodes[id].keeper = (struct sim_keeper){.hosts = world->logs.live,
 							      .nodes = sim_all_nodes(world),
 							      .looks_at_ns = UINT64_MAX};
-		memcpy(world->nodes[id].keeper.rules, world->logs.rules, sizeof(world->logs.rules));
 	}
+	sim_rows_init(world);
 }
 
 struct qr_configuration sim_logs_founders(const struct sim_world *world, qr_group group)
@@ -91,7 +91,11 @@ void sim_logs_announce(struct sim_world *world)
 
 void sim_logs_set_rules(struct sim_world *world, qr_group group, struct qr_rules rules)
 {
-	world->logs.rules[group] = rules;
+	struct qr_log_settings settings = world->logs.rows.control.logs[group].settings;
+
+	settings.engine = rules.engine;
+	settings.commit_quorum = rules.commit_quorum;
+	sim_rows_alter(world, group, settings);
 	world->logs.quorums |= 1u << rules.commit_quorum;
 	sim_logs_announce(world);
 }
@@ -177,7 +181,7 @@ sim_groups sim_logs_resolve(struct sim_world *world)
 
 bool sim_logs_are_settled(const struct sim_world *world)
 {
-	if (world->logs.doomed != 0)
+	if (world->logs.doomed != 0 || !sim_rows_agree(world))
 		return false;
 	for (qr_node id = 1; id <= world->plan->node_count; id++) {
 		const struct sim_node *node = &world->nodes[id];
@@ -223,6 +227,7 @@ static void publish(struct sim_world *world, struct sim_node *node)
 	uint32_t count = 0;
 
 	for (qr_group group = 0; sim_groups_next(node->keeper.hosts, &group);) {
+		const struct store_roster_log *row = &world->logs.rows.nodes[node->id].logs[group];
 		struct store_extent segments = sim_media_extent(&node->disk.media, group);
 
 		if (node->incarnation % 2 == 0) /* a file system that knows of no holes */
@@ -240,11 +245,14 @@ static void publish(struct sim_world *world, struct sim_node *node)
 				   .priority =
 					   (uint8_t)(plan->priorities ? 100 - 10 * node->id : 0),
 				   .order = election_order(plan, node->id, group),
-				   .settings.engine = node->keeper.rules[group].engine,
-				   .settings.commit_quorum =
-					   node->keeper.rules[group].commit_quorum,
+				   .settings.engine = row->settings.engine,
+				   .settings.commit_quorum = row->settings.commit_quorum,
 				   .settings.retention_bytes =
-					   (uint64_t)plan->retention_blocks * QR_BLOCK_BYTES,
+					   row->settings.retention_bytes != 0
+						   ? row->settings.retention_bytes
+						   : (uint64_t)plan->retention_blocks *
+							     QR_BLOCK_BYTES,
+				   .revision = row->revision,
 				   .settings.local_bytes =
 					   (uint64_t)plan->local_blocks * QR_BLOCK_BYTES,
 				   .settings.retention_age_ms = plan->retention_ns / QR_MS},
@@ -257,8 +265,8 @@ static void publish(struct sim_world *world, struct sim_node *node)
 				&node->partitions[count - 1].config.settings;
 
 			*settings = plan->compacted;
-			settings->engine = node->keeper.rules[group].engine;
-			settings->commit_quorum = node->keeper.rules[group].commit_quorum;
+			settings->engine = row->settings.engine;
+			settings->commit_quorum = row->settings.commit_quorum;
 		}
 		node->partitions[count - 1].config.settings.record_max_bytes =
 			sim_plan_log_max(plan);
@@ -423,8 +431,11 @@ void sim_keeper_look(struct sim_world *world, struct sim_node *node)
 	struct sim_keeper *keeper = &node->keeper;
 	struct sim_keeper before = *keeper;
 	sim_groups wanted = 0;
+	bool has_new_rows;
 
 	ask_to_close(world, node);
+	if (sim_rows_fetch(world, node))
+		publish(world, node);
 	for (qr_group group = world->plan->group_count;
 	     !world->calm && sim_groups_next(keeper->hosts & world->logs.live, &group);) {
 		if (is_bad_moment(world, node, group)) {
@@ -443,10 +454,9 @@ void sim_keeper_look(struct sim_world *world, struct sim_node *node)
 	open_logs(world, node, wanted & ~keeper->hosts);
 	if (world->plan->has_transactions)
 		keeper->deleted = (sim_groups_of(world->logs.last + 1) - 2) & ~world->logs.live;
-	memcpy(keeper->rules, world->logs.rules, sizeof(keeper->rules));
+	has_new_rows = sim_rows_reconcile(world, node);
 	if (keeper->hosts != before.hosts || keeper->nodes != before.nodes ||
-	    keeper->deleted != before.deleted ||
-	    memcmp(keeper->rules, before.rules, sizeof(before.rules)) != 0)
+	    keeper->deleted != before.deleted || has_new_rows)
 		publish(world, node);
 	if (keeper->hosts == wanted)
 		keeper->looks_at_ns = UINT64_MAX;
@@ -484,6 +494,7 @@ static void check_shared(struct sim_world *world, const struct sim_node *node)
 
 void sim_keeper_tend(struct sim_world *world, struct sim_node *node)
 {
+	sim_rows_judge(world, node);
 	if (node->keeper.closing == 0 || dp_core_roster_settled(node->core) != node->roster.version)
 		return;
 	for (uint32_t f = 0; f < node->disk.flying_count; f++) {

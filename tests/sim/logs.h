@@ -6,6 +6,7 @@
 #define QR_TEST_SIM_LOGS_H
 
 #include "tests/sim/plan.h"
+#include "tests/sim/rows.h"
 
 struct sim_world;
 struct sim_node;
@@ -38,6 +39,7 @@ struct sim_logs {
 	const struct sim_fault *faults[SIM_GROUPS_MAX + 1]; /* that made them; NULL: of the plan */
 	struct qr_rules rules[SIM_GROUPS_MAX + 1];	    /* the settings */
 	uint32_t quorums; /* a bit for each commit quorum that any log was ever set to */
+	struct sim_rows rows;
 };
 
 /** What a node remembers of them, also across its starts. */
@@ -47,8 +49,7 @@ struct sim_keeper {
 	sim_groups deleted; /* that its roster names; only transactions need them */
 	qr_nodes nodes;	    /* of the cluster */
 	bool proven;	    /* its disk has served: a log that is not there is new */
-	struct qr_rules rules[SIM_GROUPS_MAX + 1];
-	qr_ns looks_at_ns; /* UINT64_MAX: the node is as it should be */
+	qr_ns looks_at_ns;  /* UINT64_MAX: the node is as it should be */
 };
 
 static inline sim_groups sim_groups_of(qr_group group)

@@ -25,6 +25,7 @@ sim_sources = files(
   'frames.c',
   'journal.c',
   'logs.c',
+  'rows.c',
   'media.c',
   'members.c',
   'net.c',

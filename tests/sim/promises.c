@@ -63,6 +63,8 @@ static void check_state_is_stable(struct sim_world *world, qr_node node, qr_grou
 	/* Asks about the term above its own, and so does the grant. */
 	if (message->kind == QR_MESSAGE_PRE_VOTE || message->kind == QR_MESSAGE_PRE_VOTE_REPLY)
 		return;
+	if (vote)
+		sim_rows_note_vote(world, group, message);
 	if (!vote && term <= seen->stable_term)
 		return;
 	state = sim_promised_state(world, node, group);

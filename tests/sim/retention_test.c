@@ -121,6 +121,105 @@ static void a_restored_node_deletes_nothing_before_it_has_its_settings(void **st
 	story_end(story);
 }
 
+static void set_retention(struct story *story, uint32_t segments)
+{
+	struct qr_log_settings settings = story->world.logs.rows.control.logs[1].settings;
+
+	settings.retention_bytes =
+		(uint64_t)segments * story->plan.geometry.segment_blocks * QR_BLOCK_BYTES;
+	sim_rows_alter(&story->world, 1, settings);
+	sim_logs_announce(&story->world);
+}
+
+static uint64_t revision_of(const struct story *story, qr_node node)
+{
+	return story_group(story, node)->config.revision;
+}
+
+/** The plan's retention is raised beyond reach, and `missing` neither hears nor fetches that. */
+static void raise_retention(struct story *story, qr_nodes missing)
+{
+	story->world.logs.rows.without_daemon = missing;
+	story->world.logs.rows.never_fetch = true;
+	set_retention(story, 1000);
+	for (qr_node node = 1; node <= 3; node++)
+		STORY_AWAIT(story, qr_nodes_has(missing, node) || revision_of(story, node) == 2);
+}
+
+static void assert_all_is_kept(struct story *story, qr_node node)
+{
+	STORY_AWAIT_IN(story, STORY_STEP_NS, 300 * STORY_SECOND,
+		       segments_of(story, node) > 16 || log_of(story)->start.offset != 0);
+	assert_int_equal(log_of(story)->start.offset, 0);
+	assert_int_equal(log_of(story)->cutoff, 0);
+}
+
+static void end_with_low_retention(struct story *story)
+{
+	story->world.logs.rows.without_daemon = 0;
+	set_retention(story, 0);
+	run_until_gone(story, 0);
+	story_end(story);
+}
+
+static void a_new_leader_that_missed_a_raised_retention_deletes_nothing(void **state)
+{
+	struct story *story = begin(51, 4);
+	qr_node old = story_leader(story);
+	qr_node stale = story_next(story, old, 1);
+	qr_node elector = story_next(story, old, 2);
+	uint32_t cut;
+
+	(void)state;
+	raise_retention(story, qr_nodes_of(stale));
+	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = elector},
+			  STORY_FOR_EVER);
+	story_run_acked(story, 100); /* so that the elector cannot win */
+	assert_true(sim_node_crash(&story->world, stale, false, story->world.now_ns + STORY_MS));
+	story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = old},
+		    5 * STORY_SECOND);
+	story_heal(story, cut);
+	story_run(story, 4 * STORY_SECOND);
+	assert_true(dp_group_is_leader(story_group(story, stale)));
+	assert_all_is_kept(story, stale);
+	assert_int_equal(revision_of(story, stale), 1);
+	story->world.logs.rows.never_fetch = false;
+	STORY_AWAIT(story, revision_of(story, stale) == 2);
+	end_with_low_retention(story);
+}
+
+static void an_older_control_log_lowers_no_retention(void **state)
+{
+	struct story *story = begin(51, 4);
+
+	(void)state;
+	raise_retention(story, 0);
+	sim_rows_rewind(&story->world);
+	assert_all_is_kept(story, 1);
+	assert_true(sim_rows_agree(&story->world));
+	end_with_low_retention(story);
+}
+
+static void settings_that_died_with_their_node_do_not_stop_retention_for_ever(void **state)
+{
+	struct story *story = begin(51, 4);
+	qr_node leader = story_leader(story);
+	qr_node dead = story_next(story, leader, 1);
+	uint32_t cut;
+
+	(void)state;
+	raise_retention(story, ALL_OF_3 & ~qr_nodes_of(dead));
+	STORY_AWAIT(story, dp_revision_is_stale(story_group(story, leader)));
+	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = dead},
+			  STORY_FOR_EVER);
+	assert_all_is_kept(story, leader);
+	dp_core_find_peer(story->world.nodes[leader].core, dead)->heard_ns -=
+		DP_REVISION_PATIENCE_NS;
+	run_until_gone(story, 0);
+	story_heal(story, cut);
+	end_with_low_retention(story);
+}
+
 static uint32_t kept_of(const struct story *story, qr_node node)
 {
 	return story->world.nodes[node].disk.media.groups[1].kept;
@@ -842,6 +941,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_log_grows_no_further_than_it_is_kept),
 		cmocka_unit_test(a_restored_node_deletes_nothing_before_it_has_its_settings),
+		cmocka_unit_test(a_new_leader_that_missed_a_raised_retention_deletes_nothing),
+		cmocka_unit_test(an_older_control_log_lowers_no_retention),
+		cmocka_unit_test(settings_that_died_with_their_node_do_not_stop_retention_for_ever),
 		cmocka_unit_test(reused_files_keep_their_content),
 		cmocka_unit_test(a_follower_catches_up_across_the_switch_to_hashes),
 		cmocka_unit_test(files_with_crafted_records_are_zeroed),
