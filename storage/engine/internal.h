@@ -207,6 +207,7 @@ struct store_segments {
 	bool is_whole;	   /* its whole file gets space */
 	bool has_borrowed; /* the newest ready blocks may come from a reserve */
 	bool is_compacted;
+	bool keeps_headroom;
 	bool cleaner_waits; /* the reserve for compaction had too little: wait for a retry */
 	bool dropping;
 	bool ample; /* it has been quiet: what is ready may be too much */

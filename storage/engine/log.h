@@ -199,6 +199,8 @@ QR_MUST_USE enum qr_error store_entry_open_for_cleaner(struct store_log *log, qr
 						       uint32_t room_bytes);
 /** Tell the log, again after each recovery, whether it may use that reserve. */
 void store_log_set_compacted(struct store_log *log, bool is_compacted);
+/** Likewise, whether it must stop growing at the headroom for compaction (storage/io/reserve.c). */
+void store_log_keep_headroom(struct store_log *log, bool keeps_headroom);
 bool store_entry_is_open(const struct store_log *log);
 /** Payload bytes that the open entry could still take: up to its stride's end and the limit. */
 uint32_t store_entry_room(const struct store_log *log);

@@ -67,6 +67,7 @@ struct store_op {
 	bool is_frame;	     /* of the segment's file of frames, which WRITE creates */
 	bool is_packed;	     /* FREE: a frame has these blocks. WRITE: they may be a hole */
 	bool grows;	     /* PREPARE, FILL: fails unless the node's reserves are complete */
+	bool keeps_headroom; /* with `grows`: also fails if it would take the headroom */
 	bool borrows;	     /* PREPARE, FILL: may use the main reserve */
 	bool compacts;	     /* PREPARE, FILL: may use the reserve for compaction */
 	uint64_t tag;	     /* comes back */

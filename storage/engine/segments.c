@@ -144,6 +144,11 @@ void store_log_set_compacted(struct store_log *log, bool is_compacted)
 	log->segments.is_compacted = is_compacted && log->parameters.shrinks;
 }
 
+void store_log_keep_headroom(struct store_log *log, bool keeps_headroom)
+{
+	log->segments.keeps_headroom = keeps_headroom;
+}
+
 bool store_segments_ask_for_cleaner(struct store_log *log, qr_block end)
 {
 	struct store_segments *segments = &log->segments;
@@ -459,6 +464,7 @@ static unsigned prepare(struct store_log *log, uint64_t unneeded, struct store_o
 			 (is_new || segments->ready + blocks > segments->found),
 		.borrows = segments->borrows && !segments->compacts,
 		.compacts = segments->compacts,
+		.keeps_headroom = segments->keeps_headroom,
 		.tag = store_tag(STORE_PART_SEGMENTS, is_new)};
 	store_op_locate(log, ret_op, segments->ready);
 	segments->written = ret_op->zeros || keeps;

@@ -259,7 +259,7 @@ struct store_io {
 	struct io_refused refused;
 	qr_ns lag_due_ns; /* 0: lag.c holds no lock */
 	struct store_reserve *reserve;
-	uint64_t wanted_free_bytes; /* for compaction */
+	uint64_t headroom_bytes; /* for compaction */
 };
 
 void io_list_push(struct store_io *io, struct io_list *list, uint32_t request);

@@ -7,8 +7,9 @@
  * All cores share the reserves. Their files have no names, so a stop or a crash frees the space for
  * the next start.
  *
- * Where compaction needs more than its reserve, logs also stop growing while that much is still
- * free. This *headroom* is no file, so that cleaners see it as free space.
+ * Where compaction needs more than its reserve, the large compacted logs also stop growing while
+ * that much is still free. This *headroom* is no file, so cleaners see it as free space. Other logs
+ * may take it, because one partition must not stop a node whose disk has room.
  */
 #include "storage/io/reserve.h"
 
@@ -97,35 +98,23 @@ void io_reserve_end_loan(struct store_io *io)
 		io->reserve[MAIN].borrowers--;
 }
 
-/**
- * Returns 0 if the reserve suffices. It also does if half of the wanted space is gone already, to
- * other files or to a log that was not compacted: refusing appends would not bring it back.
- */
-static uint64_t find_headroom(const struct store_io *io, uint64_t *ret_free_bytes)
-{
-	struct statvfs disk;
-
-	if (io->reserve == NULL || io->wanted_free_bytes <= io->reserve[COMPACTION].size_bytes ||
-	    fstatvfs(io->reserve[COMPACTION].fd, &disk) != 0)
-		return 0;
-	*ret_free_bytes = disk.f_bavail * disk.f_frsize;
-	return *ret_free_bytes >= io->wanted_free_bytes / 2 ? io->wanted_free_bytes : 0;
-}
-
 uint64_t store_io_keep_free(struct store_io *io, uint64_t size_bytes)
 {
-	io->wanted_free_bytes = size_bytes;
-	return find_headroom(io, &(uint64_t){0});
+	bool is_needed = io->reserve != NULL && size_bytes > io->reserve[COMPACTION].size_bytes;
+
+	io->headroom_bytes = is_needed ? size_bytes : 0;
+	return io->headroom_bytes;
 }
 
 static bool takes_headroom(const struct store_io *io, const struct store_op *op)
 {
-	uint64_t free_bytes = 0;
-	uint64_t headroom_bytes = op->grows ? find_headroom(io, &free_bytes) : 0;
 	uint64_t taken_bytes =
 		op->whole && op->kind == STORE_OP_PREPARE ? op->file_bytes : op->size_bytes;
+	struct statvfs disk;
 
-	return headroom_bytes != 0 && free_bytes < headroom_bytes + taken_bytes;
+	return op->grows && op->keeps_headroom && io->headroom_bytes != 0 &&
+	       fstatvfs(io->reserve[COMPACTION].fd, &disk) == 0 &&
+	       disk.f_bavail * disk.f_frsize < io->headroom_bytes + taken_bytes;
 }
 
 bool io_reserve_refill(struct store_io *io, uint32_t number)

@@ -7,7 +7,7 @@
 struct store_io;
 
 /**
- * Ask that the ring's logs leave so much free space. Returns the headroom that now applies, or 0.
+ * Ask that the large compacted logs leave so much free. Returns the headroom that now applies, or 0.
  * Context: the ring's thread.
  */
 uint64_t store_io_keep_free(struct store_io *io, uint64_t size_bytes);

@@ -43,7 +43,7 @@ static bool may_skip_mark(const struct dp_core *core, const struct dp_group *gro
 {
 	qr_ns waited_ns =
 		core->now_ns - qr_later(group->leader.archive_kept_up_ns, group->leader.tenure_ns);
-	uint64_t free_bytes = dp_core_usable_bytes(core);
+	uint64_t free_bytes = core->disk_free_bytes;
 	/* An idle log is never refused space itself, but it must not block the others. */
 	bool is_urgent =
 		free_bytes < (uint64_t)core->config.geometry.segment_blocks * QR_BLOCK_BYTES;

@@ -1,6 +1,7 @@
 /*
  * A leader gives its cleaner the time, and notices when compaction makes no progress. Every replica
- * estimates the disk space that the next round needs.
+ * estimates the disk space that the next round needs. A large partition stops growing while that
+ * space is still free.
  *
  * Append times never go back, so they stay in the future after the clocks have stepped back. Such
  * records get their age from marks, which pair the log's end with the monotonic clock. A record
@@ -10,6 +11,7 @@
  */
 #include "dataplane/node/leader/cleaning.h"
 
+#include "consensus/base/reserve.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 
@@ -42,21 +44,6 @@ static qr_offset aged_end(const struct dp_core *core, const struct dp_group *gro
 	if (now_ns == 0 || group->leader.last_time_ns <= now_ns + 2 * DP_CLOCK_LIMIT_NS)
 		return 0;
 	return has_age(core, &marks[1], age_ms) ? marks[1].end : 0;
-}
-
-void dp_cleaning_tick(const struct dp_core *core, struct dp_group *group)
-{
-	const struct qr_log_settings *settings = &group->config.settings;
-	struct dp_cleaning *cleaning = &group->cleaning;
-
-	store_log_set_compacted(group->log, settings->compaction != QR_COMPACTION_OFF);
-	move_marks(core, group, cleaning->expiring, settings->retention_age_ms);
-	move_marks(core, group, cleaning->maturing, settings->compact_after_ms);
-	if (!dp_group_is_leader(group) || settings->compaction == QR_COMPACTION_OFF ||
-	    cleaning->visited_ns == 0) {
-		cleaning->visited_ns = core->now_ns;
-		cleaning->failures = 0;
-	}
 }
 
 qr_offset dp_cleaning_expired_end(const struct dp_core *core, const struct dp_group *group)
@@ -118,6 +105,20 @@ static uint64_t round_bytes(const struct dp_core *core, const struct dp_group *g
 	return needed_bytes - qr_earlier(written_bytes, needed_bytes);
 }
 
+/** The daemons beside all voters may run rounds of this size at once, in different partitions. */
+static uint64_t peak_bytes(const struct dp_group *group, uint64_t size_bytes)
+{
+	return size_bytes * qr_nodes_count(group->status->configuration.voters);
+}
+
+/** True if the reserve for compaction is too small for partitions of this size. */
+static bool needs_headroom(const struct dp_core *core, const struct dp_group *group)
+{
+	return group->config.settings.compaction != QR_COMPACTION_OFF &&
+	       peak_bytes(group, round_bytes(core, group)) >
+		       qr_compaction_reserve_bytes(core->disk_total_bytes);
+}
+
 uint64_t dp_core_compaction_bytes(const struct dp_core *core, uint64_t *ret_peak_bytes)
 {
 	uint64_t total_bytes = 0;
@@ -132,9 +133,7 @@ uint64_t dp_core_compaction_bytes(const struct dp_core *core, uint64_t *ret_peak
 			continue;
 		size_bytes = round_bytes(core, group);
 		total_bytes += size_bytes;
-		*ret_peak_bytes =
-			qr_later(*ret_peak_bytes,
-				 size_bytes * qr_nodes_count(group->status->configuration.voters));
+		*ret_peak_bytes = qr_later(*ret_peak_bytes, peak_bytes(group, size_bytes));
 	}
 	return total_bytes;
 }
@@ -189,5 +188,23 @@ void dp_cleaning_describe(const struct dp_core *core, const struct dp_group *gro
 	} else if (is_neglected(core, group)) {
 		health->compaction_error = QR_AGAIN;
 		health->obstacle = UINT64_MAX;
+	}
+}
+
+/* ---- upkeep ---- */
+
+void dp_cleaning_tick(const struct dp_core *core, struct dp_group *group)
+{
+	const struct qr_log_settings *settings = &group->config.settings;
+	struct dp_cleaning *cleaning = &group->cleaning;
+
+	store_log_set_compacted(group->log, settings->compaction != QR_COMPACTION_OFF);
+	store_log_keep_headroom(group->log, needs_headroom(core, group));
+	move_marks(core, group, cleaning->expiring, settings->retention_age_ms);
+	move_marks(core, group, cleaning->maturing, settings->compact_after_ms);
+	if (!dp_group_is_leader(group) || settings->compaction == QR_COMPACTION_OFF ||
+	    cleaning->visited_ns == 0) {
+		cleaning->visited_ns = core->now_ns;
+		cleaning->failures = 0;
 	}
 }
