@@ -230,7 +230,9 @@ struct store_recovery {
 	qr_block bad_frame;	  /* the span of the latest damaged frame, */
 	qr_index bad_frame_index; /* and the entry that was sought there; 0: none */
 	struct store_tail tail;
-	qr_nodes voters; /* after the last entry; 0: those of the slots */
+	qr_nodes voters;     /* after the last entry; 0: those of the slots */
+	bool is_alone;	     /* no other node has a replica */
+	bool is_abandonable; /* FAILED: store_log_is_abandonable */
 	struct store_damage damage;
 };
 

@@ -61,6 +61,7 @@ struct store_log_parameters {
 	uint32_t urgent_blocks;	   /* kept ready for store_entry_open_urgent */
 	uint32_t checkpoints_max;  /* of the sparse index; when full, every second one is dropped */
 	uint32_t snapshot_blocks;  /* of log from one snapshot to the next; 0: none is taken */
+	qr_index abandoned;	   /* store_log_abandon: the missing entry; 0: none */
 	bool lazy;		   /* durability = memory: accepted is called durable */
 	bool mends;		   /* recovery waits for what is missing below the settled prefix */
 	bool forgets;		   /* store_log_forget */

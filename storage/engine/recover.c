@@ -45,6 +45,10 @@
  *   - or it does not even follow entry N: neither N nor anything behind it was committed, or ever
  *     will be. The rest is cut, and consensus replaces N (store_recover_refute).
  *
+ * A log's only replica has nobody to ask. If its journal has lost the entry, recovery fails until
+ * an operator abandons that entry and all later ones (store_log_abandon). They are then cut in the
+ * same way. The slots keep their doubt, so after a crash at any line the replica waits again.
+ *
  * The torn tail is zeroed from the top down before the log opens, which restores the invariant that
  * nothing valid lies above the end. A crash during that leaves a shorter torn tail. Identical
  * entries that arrive again from a leader are written as if they were new. The old content of a
@@ -83,12 +87,27 @@ void store_recover_give_up(struct store_log *log)
 }
 
 /**
+ * True if a loss that the journal's replay has noted explains the hole after the last entry. The
+ * journal writes all earlier entries back before a frame or a snapshot.
+ */
+static bool is_lost_for_good(const struct store_log *log)
+{
+	const struct store_slot *slot = &log->slots.current;
+	bool is_noted = slot->state.doubt.index == QR_INDEX_UNKNOWN ||
+			(slot->state.amnesia && log->last.index != 0);
+
+	return log->recovery.is_alone && is_noted && log->last.block >= log->recovery.framed_end &&
+	       log->last.index >= qr_later(slot->start.before, slot->origin.index);
+}
+
+/**
  * The next entry was durable once and is not there. Readers are given what was verified so far:
  * other replicas may ask for it, and miss something else.
  */
 static enum qr_error miss(struct store_log *log, enum qr_error error)
 {
-	if (!log->parameters.mends)
+	log->recovery.is_abandonable = error == QR_CORRUPT && is_lost_for_good(log);
+	if (!log->parameters.mends || log->recovery.is_abandonable)
 		return store_recovery_fail(log, error);
 	log->recovery.phase = STORE_RECOVERY_MEND;
 	log->writes.flushed = log->last;
@@ -162,11 +181,29 @@ static bool is_refuted(const struct store_log *log)
 	return log->recovery.refuted && log->recovery.refuted_after == log->last.index;
 }
 
+/** Make the entries after the last one a tail that proves nothing. */
+static void abandon_rest(struct store_log *log)
+{
+	struct store_prefix *settled = &log->slots.current.settled;
+
+	QR_ASSERT(log->recovery.is_alone);
+	QR_ASSERT(log->parameters.abandoned == log->last.index + 1);
+	log->recovery.refuted = true;
+	log->recovery.refuted_after = log->last.index;
+	log->recovery.refuted_chain = ~log->last.chain; /* No entry here has this chain. */
+	if (settled->index > log->last.index)
+		*settled = log->last;
+	log->slots.dirty = true;
+}
+
 static enum qr_error begin_look(struct store_log *log, enum qr_error reason)
 {
 	struct store_recovery *recovery = &log->recovery;
 
 	store_recovery_note_damage(log, log->last.block, reason);
+	if (log->parameters.abandoned == log->last.index + 1 && is_lost_for_good(log))
+		abandon_rest(log);
+	log->parameters.abandoned = 0; /* The operator has agreed to one loss only. */
 	if (log->last.index < log->slots.current.settled.index)
 		return miss(log, QR_CORRUPT);
 	if (log->last.block < recovery->framed_end)
@@ -528,6 +565,25 @@ bool store_recover_refute(struct store_log *log, const struct store_entry *next)
 	recovery->refuted_after = log->last.index;
 	recovery->refuted_chain = next->chain;
 	return true;
+}
+
+void store_recover_set_alone(struct store_log *log, bool is_alone)
+{
+	log->recovery.is_alone = is_alone;
+}
+
+bool store_log_is_abandonable(const struct store_log *log)
+{
+	return log->recovery.is_abandonable;
+}
+
+enum qr_error store_log_abandon(struct store_log *log)
+{
+	QR_ASSERT(log->recovery.is_abandonable && log->recovery.phase == STORE_RECOVERY_FAILED);
+	if (store_recovery_is_reading(log) || log->slots.inflight)
+		return QR_BUSY;
+	log->parameters.abandoned = log->last.index + 1;
+	return QR_OK;
 }
 
 struct store_damage store_log_damage(const struct store_log *log)

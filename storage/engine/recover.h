@@ -63,6 +63,9 @@ QR_MUST_USE enum qr_error store_recover_next(struct store_log *log,
  */
 void store_recover_set_voters(struct store_log *log, qr_nodes voters);
 
+/** Say whether this is the log's only replica. The default is false. */
+void store_recover_set_alone(struct store_log *log, bool is_alone);
+
 /** After QR_BUSY: which entry. It can be written with store_repair_write. */
 struct store_missing store_recover_missing(const struct store_log *log);
 /**
@@ -88,6 +91,17 @@ bool store_recover_refute(struct store_log *log, const struct store_entry *next)
 bool store_log_has_lost_slots(const struct store_log *log);
 /** They have it for certain: the next recovery (store_log_restart) gives up what is here. */
 void store_log_forget(struct store_log *log);
+
+/**
+ * After QR_CORRUPT: true if the journal of the log's only replica has lost the entry after
+ * store_log_last. The later entries are untouched.
+ */
+bool store_log_is_abandonable(const struct store_log *log);
+/**
+ * Let the next recovery (store_log_restart) cut the log before that entry.
+ * Errors: QR_BUSY  the failed recovery still has reads pending.
+ */
+QR_MUST_USE enum qr_error store_log_abandon(struct store_log *log);
 
 struct store_damage {
 	qr_index index; /* the first entry that is missing */

@@ -147,10 +147,7 @@ static int add_groups_without_items(const struct store_directory *directory, uns
 		size_t none = 0;
 		qr_group group;
 
-		if (strncmp(file, "group-", 6) != 0)
-			continue;
-		group = (qr_group)strtoul(file + 6, NULL, 16);
-		if ((cores == 0 || group % cores == core) &&
+		if (store_group_parse(file, &group) && (cores == 0 || group % cores == core) &&
 		    !is_of_group(replay, find_items(replay, group), group)) {
 			add_loss(replay, group,
 				 store_replay_select(&replay->scans[core], NULL, &none));

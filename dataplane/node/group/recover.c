@@ -84,6 +84,7 @@ static void report_tail(struct dp_core *core, const struct dp_group *group)
 							     : DP_NOTICE_TAIL_SUSPECT);
 	}
 	if (store_log_slot(group->log)->state.doubt.index == QR_INDEX_UNKNOWN &&
+	    !group->loss.is_given_up &&
 	    group->status->configuration.voters == qr_nodes_of(core->config.node))
 		dp_notices_add(core, group, DP_NOTICE_WAITS);
 }
@@ -153,6 +154,9 @@ static void fail_recovery(struct dp_core *core, struct dp_group *group, enum qr_
 {
 	group->phase = store_log_has_lost_slots(group->log) ? DP_PHASE_LOST : DP_PHASE_DAMAGED;
 	group->damage = damage;
+	group->loss.is_given_up = false;
+	if (store_log_is_abandonable(group->log))
+		dp_notices_add(core, group, DP_NOTICE_WAITS);
 	store_recover_give_up(group->log);
 	set_awaits_repair(core, group, false);
 	dp_snapshot_release(core, group);
@@ -221,6 +225,9 @@ void dp_group_recover(struct dp_core *core, struct dp_group *group)
 			&group->partition->membership.configuration;
 
 		store_recover_set_voters(group->log, members->voters | members->voters_outgoing);
+		store_recover_set_alone(
+			group->log, (group->config.replicas | qr_configuration_members(members)) ==
+					    qr_nodes_of(core->config.node));
 		error = store_recover_next(group->log, &found);
 		if (error == QR_OK)
 			error = dp_partition_append(group->partition, &found.entry, found.payload);

@@ -1,6 +1,7 @@
 /* A group's timer: the ticks of consensus, and the log's housekeeping about once a second. */
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
+#include "dataplane/node/repair/repairs.h"
 
 #define STUCK_RETRIES 10    /* of DP_UPKEEP_NS each */
 #define CROWDED_TIMEOUTS 20 /* election timeouts that a write may queue behind others */
@@ -107,4 +108,5 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 	    (dp_group_is_leader(group) || dp_pace_admit(core, group)))
 		dp_group_step(core, group, &event);
 	dp_room_tick(core, group);
+	dp_give_up_tick(core, group);
 }

@@ -137,12 +137,13 @@ void dp_membership_request(struct dp_core *core, struct dp_group *group,
 		return;
 	reply->members = (struct wire_members_reply){.request = request->request, .status = status};
 	reply->members.format = STORE_FORMAT_NEWEST;
+	if (request->op == WIRE_MEMBERS_CONTINUE)
+		reply->members.index = store_log_end(group->log);
 	if (group->phase != DP_PHASE_RUNNING)
 		return;
 	reply->members.leader = group->status->leader;
 	reply->members.committed = group->status->configuration_index <= group->status->commit;
-	reply->members.index = request->op == WIRE_MEMBERS_CONTINUE
-				       ? store_log_end(group->log)
-				       : group->status->configuration_index;
+	if (request->op != WIRE_MEMBERS_CONTINUE)
+		reply->members.index = group->status->configuration_index;
 	reply->members.configuration = group->status->configuration;
 }

@@ -24,6 +24,7 @@ struct dp_loss {
 	bool lost_unheard;     /* a member did not say whether it has the entry */
 	bool asked;	       /* recovery requested the entry, and has not reread it yet */
 	bool unfit;	       /* the entry from a peer does not continue this log */
+	bool is_given_up;      /* by an operator, before the replica ran (give_up.c) */
 	struct dp_claim claim; /* while the hard state is lost */
 };
 
