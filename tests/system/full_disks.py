@@ -95,6 +95,24 @@ def large_base(_):
     check(set(values) == {b"1", *(line.partition(b":")[2] for line in table.splitlines())}, "the values differ")
 
 
+def large_live_data(_):
+  """A compacted partition that lacks the room for its next round stops alone: other logs, also small compacted ones, use the free space"""
+  with on_small_disks(1, 256) as (nodes, _, (disk,)):
+    nodes.quorate("log", "create", "plain")
+    for log in ("large", "small"):
+      nodes.quorate("log", "create", log, "--compaction", "on")
+
+    def table(number, count):
+      return b"".join(b"%d-%d:%s\n" % (number, *pair) for pair in enumerate(noise(count).splitlines()))
+
+    check(not all(appends(nodes, "large", table(number, 8000), "-K", ":", timeout_s=10) for number in range(30)), "the large log does not stop")
+    check(disk.free_bytes() > 64 * MIB, "no room is left for a round")
+    check(appends(nodes, "plain", noise(20000), timeout_s=30), f"another log stops with {disk.free_bytes() // MIB} MiB free")
+    check(appends(nodes, "small", table(0, 2000), "-K", ":", timeout_s=30), "a small compacted log stops")
+    said = nodes.quorate("status", check=False).stderr
+    check(b"large/0 on node 1" in said and b"the disk of node 1 is full" not in said, said)
+
+
 def archive_outage(_):
   """While the archive fails, a full disk frees expired records and no others, and every advertised time restores"""
   with on_small_disks(1, 128, security="key") as (nodes, daemons, (disk,)):
@@ -226,4 +244,4 @@ def reassignment(_):
 
 
 tap.keep_mounts_private()
-tap.run([compaction, large_base, archive_outage, copy_on_write, inflated_copy, reassignment])
+tap.run([compaction, large_base, large_live_data, archive_outage, copy_on_write, inflated_copy, reassignment])

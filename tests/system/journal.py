@@ -2,6 +2,7 @@
 """Nodes with busy partitions, whose newest records are only in the journal when they are killed."""
 
 import concurrent.futures
+import json
 import os
 import re
 import subprocess
@@ -186,6 +187,49 @@ def a_single_node_reports_its_loss(_):
         equal(records(nodes), written, "the records of another log")
 
 
+def lose_an_early_block(nodes):
+    """Kill the nodes, and zero a block of node 1's journal that later, settled records of "hit" follow. False if the node no longer needed that block."""
+    start(nodes)
+    append(nodes, "busy")
+    nodes.quorate("append", "hit", "--window", "1", input=b"before\n" + b"victim " * 1200 + b"\n" + b"after\n" * 20)
+    time.sleep(1.5)  # The slots record the settled prefix once a second.
+    nodes.kill_all()
+    with open(os.path.join(nodes.data(1), "journal-0"), "r+b") as file:
+        if (at := file.read().rfind(b"victim")) >= 0:
+            file.seek(at - 4096 - at % 4096)
+            file.write(bytes(4096))
+    return subprocess.run([nodes.binary("quorate"), "verify", nodes.data(1)], capture_output=True, timeout=PATIENCE_S).returncode != 0
+
+
+def an_only_replica_continues_before_its_lost_entry(_):
+    """a log without peers keeps the entries after a lost one until 'log continue' has named the loss, and then serves, also after a crash"""
+    for count in (1, 2):
+        with tap.small_cluster({"storage": {"journal": "1"}}, nodes=count, logs=("demo:partitions=2", "hit:replicas=1")) as nodes:
+            check(any(lose_an_early_block(nodes) for _ in range(10)), "the journal never held the record")
+
+            def waits():
+                return b"hit/0 has no leader: node 1, its only voter" in nodes.quorate("status", check=False).stderr
+
+            nodes.start()
+            wait_for(waits, PATIENCE_S, "status names the command")
+            check(b"A damaged entry stops a log" not in nodes.quorate("status", check=False).stderr, "status gives other advice too")
+            loss, = json.loads(nodes.quorate("log", "continue", "hit", "--dry-run", "-o", "json").stdout)
+            nodes.kill_all()
+            check("seg" in files_with(nodes, 1, b"after"), "the later records are gone before the operator has agreed")
+            nodes.start()
+            wait_for(waits, PATIENCE_S, "the log waits again")
+            nodes.quorate("log", "continue", "--yes")
+            nodes.wait_healthy(PATIENCE_S)
+            nodes.quorate("append", "hit", input=b"new")
+            kept = nodes.quorate("read", "hit").stdout.splitlines()
+            equal(kept[loss["lost_from"] - 1:], [b"before", b"new"], "the records around the loss")
+            nodes.kill_all()
+            start(nodes)
+            equal(nodes.quorate("read", "hit").stdout.splitlines(), kept, "the records after a crash")
+            nodes.stop()
+            nodes.quorate_log("verify", nodes.data(1))
+
+
 def lone_appends_use_the_journal(_):
     """one busy partition's lone appends use the journal and survive kill -9; with erase_expired they stay out of it"""
     lines = b"".join(b"lone-%d-\n" % number for number in range(3000))
@@ -209,5 +253,5 @@ def lone_appends_use_the_journal(_):
 if __name__ == "__main__":
     tap.run([records_survive_a_kill_of_all_nodes, a_clean_stop_needs_no_journal, a_flipped_bit_loses_nothing, a_zeroed_journal_is_repaired,
              a_single_node_reports_its_loss, a_single_node_continues_without_its_journal, a_backup_has_what_the_journal_holds,
-             lone_appends_use_the_journal],
+             an_only_replica_continues_before_its_lost_entry, lone_appends_use_the_journal],
             lambda: tap.small_cluster(logs=(f"demo:partitions={PARTITIONS}",)))

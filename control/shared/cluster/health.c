@@ -520,8 +520,8 @@ static const char *advice(const struct ctl_member *member, enum qr_error conditi
 	if (condition == QR_NO_SPACE && member != NULL && member->has_health &&
 	    member->health.disk_free_bytes >
 		    qr_compaction_reserve_bytes(member->health.disk_total_bytes)) {
-		return "free space on its device; it resumes automatically. If the node has a "
-		       "large compacted partition, it keeps about that size free";
+		return "free space on its device; it resumes automatically. A large compacted "
+		       "partition needs about its own size free";
 	}
 	if (condition == QR_NO_SPACE)
 		return "free space on its device; it resumes automatically";
@@ -570,7 +570,8 @@ static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findin
 			continue;
 		if (member != NULL && ctl_verdict_disk(member) == CTL_VERDICT_DISK_FAILED)
 			continue; /* find_bad_disk names the cause, and a restart would not help. */
-		if (condition == QR_BUSY && is_founding(replica))
+		if ((condition == QR_BUSY && is_founding(replica)) ||
+		    (condition == QR_CORRUPT && ctl_waiting_for(cluster, replica) != 0))
 			continue; /* it has been said for whom it waits */
 		if (condition == QR_BUSY) {
 			find_starting(cluster, replica, findings);

@@ -21,9 +21,4 @@ void dp_forecast_note(struct dp_forecast *forecast, qr_ns now_ns, uint64_t free_
 /** Seconds until `free_bytes` are used up, at least 1. Returns 0 if the disk is not filling. */
 uint64_t dp_forecast_full_in_s(const struct dp_forecast *forecast, uint64_t free_bytes);
 
-struct dp_core;
-
-/** The disk's free space without the headroom for compaction. */
-uint64_t dp_core_usable_bytes(const struct dp_core *core);
-
 #endif

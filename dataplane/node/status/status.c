@@ -7,6 +7,7 @@
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 #include "dataplane/node/repair/founding.h"
+#include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
 #define REPLICA_ROWS_MAX 64	 /* of a page, because appends wait while the core fills it */
@@ -143,6 +144,8 @@ enum qr_error dp_core_describe_group(const struct dp_core *core, uint32_t positi
 	};
 	if (group->phase == DP_PHASE_LOST)
 		ret_status->role = WIRE_ROLE_NON_VOTER;
+	if (group->phase == DP_PHASE_DAMAGED && dp_give_up_awaited(core, group) != 0)
+		ret_status->last = store_log_last(group->log);
 	if (group->phase != DP_PHASE_RUNNING)
 		return QR_OK;
 	ret_status->role =
@@ -303,6 +306,8 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 		ret_health->waits_for = founding.awaits;
 	} else if (group->phase == DP_PHASE_RUNNING) {
 		ret_health->waits_for = qr_replica_origin(group->replica).doubt_awaits;
+	} else {
+		ret_health->waits_for = dp_give_up_awaited(core, group);
 	}
 	if (dp_core_divergence(core, position, &divergence) == QR_OK && divergence.nodes != 0) {
 		ret_health->diverged = divergence.nodes;
@@ -325,9 +330,12 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 	}
 }
 
-uint64_t dp_core_usable_bytes(const struct dp_core *core)
+/** The space until appends stop next: first in large compacted logs, and then in all others. */
+static uint64_t usable_bytes(const struct dp_core *core)
 {
-	return core->disk_free_bytes - qr_earlier(core->headroom_bytes, core->disk_free_bytes);
+	return core->disk_free_bytes > core->headroom_bytes + QR_FULL_BYTES
+		       ? core->disk_free_bytes - core->headroom_bytes
+		       : core->disk_free_bytes;
 }
 
 static void fill_health(struct dp_core *core, struct wire_health *health)
@@ -353,15 +361,14 @@ static void fill_health(struct dp_core *core, struct wire_health *health)
 			       (core->published != NULL && core->published->roster != NULL &&
 				core->published->roster->has_local_retention);
 	health->upgraded = ~qr_nodes_of(0);
-	health->disk_full_in_s =
-		dp_forecast_full_in_s(&core->reports.forecast, dp_core_usable_bytes(core));
+	health->disk_full_in_s = dp_forecast_full_in_s(&core->reports.forecast, usable_bytes(core));
 }
 
 void dp_core_set_disk(struct dp_core *core, uint64_t total_bytes, uint64_t free_bytes)
 {
 	core->disk_total_bytes = total_bytes;
 	core->disk_free_bytes = free_bytes;
-	dp_forecast_note(&core->reports.forecast, core->now_ns, dp_core_usable_bytes(core));
+	dp_forecast_note(&core->reports.forecast, core->now_ns, usable_bytes(core));
 }
 
 void dp_core_set_headroom(struct dp_core *core, uint64_t size_bytes)
@@ -456,8 +463,7 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 	struct wire_rows rows = {.writer = qr_writer_over(bytes, sizeof(bytes))};
 	struct wire_delays delays = {
 		.is_slow = dp_core_is_slow(core),
-		.is_full =
-			core->disk_total_bytes != 0 && dp_core_usable_bytes(core) < QR_FULL_BYTES,
+		.is_full = core->disk_total_bytes != 0 && core->disk_free_bytes < QR_FULL_BYTES,
 		.lacks_logs = dp_layout_is_incomplete(core),
 	};
 	struct wire_status_reply reply;
