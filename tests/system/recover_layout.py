@@ -97,29 +97,31 @@ def test_roster_ahead():
 
 def test_survivor_without_logs():
   """A survivor that had neither the control log nor some other logs serves all of them, and never joins an earlier history"""
-  with running(control="1", logs=("demo:replicas=1",)) as nodes:
+  with running(control="1", logs=("demo:replicas=1", "moved:replicas=1")) as nodes:
     nodes.quorate("log", "create", "orders", "--nodes", "2,3")
     nodes.quorate("log", "create", "elsewhere", "--nodes", "1")
+    nodes.quorate("member", "replace", "moved", "1", "2")
     append(nodes, "orders", "old")
-    wait_for(lambda: b"elsewhere" in pathlib.Path(nodes.data(3), "roster").read_bytes(), 60, "node 3 knows all logs")
+    wait_for(lambda: all(name in pathlib.Path(nodes.data(3), "roster").read_bytes() for name in (b"elsewhere", b"moved")), 60, "node 3 knows all logs")
     halt(nodes, nodes.daemons, 1, 2, 3)
     said = recover(nodes, 3, "--survivors", "3", "--yes", "--incomplete")
-    for log in ("_control", "demo/0", "elsewhere/0"):
+    for log in ("_control", "demo/0", "moved/0", "elsewhere/0"):
       check(f"{log}, ITS RECORDS ARE LOST" in said, said)
     nodes.start(3)
-    for log in ("demo", "elsewhere", "orders"):
+    for log in ("demo", "moved", "elsewhere", "orders"):
       append(nodes, log, "new")
     nodes.daemons.start(3)
     nodes.daemons.wait_ready(3)
+    nodes.quorate("log", "create", "later", "--nodes", "3")
     halt(nodes, nodes.daemons, 3)
     with nodes.popen("recover", "--node", "2", "--survivors", "2,3", "--yes", stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL) as other:
       try:
-        check("leave node 2 out" in (said := recover(nodes, 3, "--survivors", "2,3", "--yes", "--incomplete", status=1)), said)
+        check("leave node 2 out" in (said := recover(nodes, 3, "--survivors", "2,3", "--yes", status=1)), said)
         equal(other.wait(60), 1, "the status on node 2")
       finally:
         other.kill()
     nodes.start(3)
-    equal([read(nodes, log) for log in ("demo", "elsewhere", "orders")], [["new"], ["new"], ["old", "new"]], "the logs")
+    equal([read(nodes, log) for log in ("demo", "moved", "elsewhere", "orders")], [["new"], ["new"], ["new"], ["old", "new"]], "the logs")
 
 
 def restore_and_start(nodes, file):

@@ -176,6 +176,11 @@ static enum qr_error begin_log(struct restore *restore, const struct tool_placed
 
 enum qr_error tool_hosts_begin_missing(struct restore *restore)
 {
+	if (!restore->layout.has_roster && restore->missing_logs != 0) {
+		(void)printf("a missing log starts empty on its first replicas. If it was moved, "
+			     "it may get no leader: then run 'quorate log delete LOG --force "
+			     "--unchecked', and create it again\n");
+	}
 	TOOL_EACH (const struct tool_placed, placed, restore->layout.changes) {
 		struct tool_restored restored;
 		char name[TOOL_NAME_BYTES];

@@ -191,7 +191,9 @@ enum qr_error tool_layout_check_file(struct restore *restore)
 	const struct tool_layout *layout = &restore->layout;
 	bool is_less = false;
 
-	if (layout->sections.size_bytes == 0 || options->group_given)
+	/* The check of a backup does not concern this machine's file, unless `recover` rehearses. */
+	if (layout->sections.size_bytes == 0 || options->group_given ||
+	    (options->check && options->known == 0))
 		return QR_OK;
 	TOOL_EACH (const struct tool_configured, log, restore->names.configured) {
 		if (has_moved((const char *)layout->sections.data, log)) {
