@@ -4,6 +4,7 @@
 import contextlib
 import json
 import os
+import re
 import subprocess
 import time
 
@@ -14,6 +15,7 @@ import restoring
 import tap
 from cluster import wait_for, wait_for_data
 from controld import Daemons
+from dynamic import ask
 from released_data import check_stored, records, unpacked
 from releases import TOO_OLD, change, released_build
 from tap import check, equal
@@ -311,6 +313,7 @@ def a_rolling_upgrade_from_an_older_release_loses_nothing():
 
 if __name__ == "__main__":
     os.environ["QUORATE_TEST_IDLE"] = ""
-    tap.run([rolling_upgrade, the_archive_passes_between_builds, halves_of_both_builds, either_build_leads, journals_pass_between_builds,
+    tap.run([rolling_upgrade, revisions_begin_with_the_confirmation,
+             the_archive_passes_between_builds, halves_of_both_builds, either_build_leads, journals_pass_between_builds,
              a_confirmed_cluster_ignores_the_previous_release,
              an_older_cluster_can_go_back_to_the_previous_release, a_rolling_upgrade_from_an_older_release_loses_nothing])

@@ -218,6 +218,28 @@ static json_t *refuse_place(const struct ctl_http_call *call, const struct ctl_p
 	return NULL;
 }
 
+/* A log that this daemon's node lacks is read back by another daemon, which may be stopped. */
+static bool is_name_unused(const struct ctl_http_call *call, const struct ctl_cluster *cluster,
+			   const char *name)
+{
+	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
+	bool is_used = false;
+
+	for (uint32_t i = 0; i < cluster->partition_count && !is_used; i++) {
+		const struct wire_partition *there = &cluster->partitions[i];
+
+		is_used = there->group >= CTL_STATE_GROUP_FIRST && strcmp(there->name, name) == 0 &&
+			  !ctl_state_is_deleted(state, there->group) &&
+			  ctl_state_find_group(state, there->group, &(uint32_t){0}) == NULL;
+	}
+	ctl_ledger_unlock(call->daemon->ledger);
+	return !is_used ||
+	       ctl_http_problem(call->answer, 409, "log-exists",
+				"start the control daemons of its nodes, which record it",
+				"nodes have partitions of a log '%s' that the control log lacks",
+				name);
+}
+
 /* As many as were named, else by those there are: a node that is away today would lack for good. */
 static unsigned default_replicas(const struct ctl_http_call *call, qr_nodes named)
 {
@@ -493,7 +515,7 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	const struct ctl_picture *picture =
 		ctl_watch_settled(call->daemon->watch, CTL_API_PATIENCE);
 	struct ctl_placement placement;
-	json_t *lists;
+	json_t *lists = NULL;
 	bool fits;
 
 	/* The state must know the picture's logs. Without a quorum, the record fails too. */
@@ -501,7 +523,8 @@ static json_t *place(const struct ctl_http_call *call, struct log_request *reque
 	ctl_reservations_lock();
 	placement = look_around(call->daemon, picture, &request->reservation);
 	*ret_first = placement.next;
-	lists = choose_nodes(call, request, &placement);
+	if (is_name_unused(call, picture->cluster, request->asked.log))
+		lists = choose_nodes(call, request, &placement);
 	fits = lists != NULL &&
 	       has_capacity(call, picture->cluster, &placement, request->reservation.replicas);
 	ctl_reservations_unlock(

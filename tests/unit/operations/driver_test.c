@@ -50,6 +50,12 @@ void ctl_watch_add_logs(struct ctl_watch *watch, ctl_watch_more more, void *cont
 	(void)context;
 }
 
+void ctl_ledger_get_health(struct ctl_ledger *ledger, struct ctl_ledger_health *ret_health)
+{
+	(void)ledger;
+	*ret_health = (struct ctl_ledger_health){.exists = true, .following = true};
+}
+
 enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout)
 {
 	(void)ledger;
