@@ -91,6 +91,8 @@ char *ctl_node_find_seed(struct ctl_options *options);
 
 /** Put the names of the configured logs into the environment, for quorate-log. */
 void ctl_launch_pass_names(const struct ctl_options *options);
+/** Pass where the nodes' partitions end, for a backup. Returns false after printing the reason. */
+bool ctl_launch_pass_ends(const struct ctl_options *options);
 /** Become one of Quorate's programs. `words` begin with its name, and end with NULL. */
 enum ctl_exit ctl_launch_program(const char *build_folder, const char *const *words);
 /** Become quorated, with a control daemon beside it that ends with it. */

@@ -125,15 +125,26 @@ static bool convert_times(char **words)
 	return true;
 }
 
+static bool asks_for_help(char **words)
+{
+	while (*words != NULL && strcmp(*words, "--help") != 0 && strcmp(*words, "--usage") != 0)
+		words++;
+	return *words != NULL;
+}
+
 /* It works on directories: of the words in front it needs no more than how to print. */
 static enum ctl_exit run_log_tool(struct ctl_arguments *arguments)
 {
+	bool is_backup = strcmp(arguments->verb, "backup") == 0;
 	struct words words = {0};
 
 	if (!convert_times(arguments->words))
 		return CTL_EXIT_USAGE;
-	if (strcmp(arguments->verb, "backup") == 0)
+	if (is_backup || strcmp(arguments->verb, "restore") == 0)
 		ctl_launch_pass_names(arguments->options);
+	if (is_backup && !asks_for_help(arguments->words) &&
+	    !ctl_launch_pass_ends(arguments->options))
+		return CTL_EXIT_FAILED;
 	(void)setenv("QUORATE_PROGRAM", "quorate", 1); // NOLINT(concurrency-mt-unsafe)
 	add(&words, "quorate-log");
 	add(&words, arguments->verb);

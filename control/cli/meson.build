@@ -22,6 +22,7 @@ ctl_cli_sources = files(
   'launch.c',
   'options.c',
   'options_cluster.c',
+  'reported_ends.c',
   'request.c',
   'api/addresses.c',
   'api/api.c',

@@ -131,7 +131,8 @@ static const struct ctl_usage_item items[] = {
 	{"from", 'f', "INDEX", "the first entry to print", AT(from), read_number},
 	{"count", 'n', "N", "print at most N entries", AT(count), read_number},
 	{"json", 'j', NULL, "print JSON", AT(json), NULL},
-	{"output", 'o', "FILE", "replace this file when the backup is complete", AT(output), NULL},
+	{"output", 'o', "FILE", "write this file, which may replace an earlier backup", AT(output),
+	 NULL},
 	{"node", 'N', "N", "the node that will use the directory", AT(node), read_node},
 	{"cluster", 0, "NAME", "restore into a cluster with this name", AT(cluster), read_cluster},
 	{"majority-lost", 0, NULL,
@@ -150,7 +151,7 @@ static const struct ctl_usage_item items[] = {
 	{"members", 0, "N,N,...",
 	 "make these nodes the only voters, after a lost majority or with --log", AT(members),
 	 read_members},
-	{"known", 0, "N,N,...", "refuse members besides these nodes, and logs that no backup has",
+	{"known", 0, "N,N,...", "refuse members besides these nodes, and any missing log",
 	 AT(known), read_nodes},
 	{"survivor", 0, "DIR", "refuse backups that are behind the archive of this data directory",
 	 AT(survivor), NULL},
@@ -170,7 +171,7 @@ static const struct ctl_usage_item items[] = {
 	{"timeline", 0, "ID", "only this timeline of the archive", AT(timeline), NULL},
 	{"at", 0, "TIME", "with --archive: this time instead of the newest", AT(at_ns), read_time},
 	{"incomplete", 0, NULL,
-	 "accept partitions that end before the time, or that lack offloaded records",
+	 "accept missing logs, and partitions that may end early or lack offloaded records",
 	 AT(incomplete), NULL},
 	{"log", 0, "NAME", "only this log of the archive", AT(log), NULL},
 	{"first-group", 0, "N", "with --log: the new group of partition 0", AT(first_group),
@@ -216,10 +217,10 @@ static const struct command commands[] = {
 	 "Print the entries of one group of a stopped node.\v"
 	 "Example:\n  quorate dump /var/lib/quorate/1 --group 1 --from 100 --count 10"},
 	{"backup", 1, TOOL_DIRECTORIES_MAX, tool_backup, "DIR [DIR...]",
-	 " group output majority-lost up-to-damage local-only archive" ARCHIVE_OPTIONS,
+	 " group output majority-lost up-to-damage local-only incomplete archive" ARCHIVE_OPTIONS,
 	 "Write a node's committed logs to standard output, or to a file.\v"
-	 "The node may be running. The command reports last entries that it cannot prove "
-	 "committed. "
+	 "The node may be running. If the backup by itself may lack acknowledged records, the "
+	 "command still writes it, and exits with 3. "
 	 "Further directories are replicas, which supply what is damaged in the first. Offloaded "
 	 "records come from the node's archive.\n\n"
 	 "Example:\n  quorate backup /var/lib/quorate/1 -o events.backup"},
@@ -278,7 +279,8 @@ static void print_commands(void)
 			     command->doc);
 	}
 	(void)puts("\n'quorate-log COMMAND --help' explains a command.\n"
-		   "Exit status: 0 done, 1 damage, a difference or a failure, 2 wrong usage.");
+		   "Exit status: 0 done, 1 damage, a difference or a failure, 2 wrong usage,\n"
+		   "3 an incomplete backup.");
 }
 
 static void print_help(const struct command *command, unsigned flags)

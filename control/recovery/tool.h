@@ -61,6 +61,7 @@ struct tool_options {
 #define TOOL_OK 0
 #define TOOL_FAILED 1
 #define TOOL_USAGE 2
+#define TOOL_INCOMPLETE 3 /* the backup was written, but may lack acknowledged records */
 
 int tool_verify(const struct tool_options *options);
 int tool_diff(const struct tool_options *options);

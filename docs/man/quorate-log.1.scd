@@ -17,7 +17,7 @@ quorate-log - check, compare, back up and restore the data directories of Quorat
 
 *quorate-log* works on a node's files, and needs neither a configuration nor a running cluster. Run it as the owner of the data directory, or as root.
 What root restores belongs to the owner of the directory, or else of its parent.
-*quorate backup* runs this program, and adds the logs' names from the configuration.
+*quorate backup* runs this program, adds the logs' names from the configuration, and asks the nodes whether this one is up to date.
 
 A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 
@@ -35,8 +35,8 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 	Print the entries of one group, one per line.
 
 *backup* _DIR_...
-	Write the entries that the first directory proves committed to standard output. The node may be running; the command then waits for it to note its latest commits.
-	*LEFT OUT* reports unproven entries that may have been acknowledged. One line per group reports the age of its newest entry. Further directories are replicas, which supply what is damaged in the first.
+	Write the logs of the first directory to standard output. The node may be running; the command then waits for it to note its latest commits.
+	If the backup by itself may lack acknowledged records, the command says why, and exits with 3. One line per group reports the age of its newest entry. Further directories are replicas, which supply what is damaged in the first.
 	Offloaded records come from the node's archive, or from *--archive*.
 
 *restore* _FILE_... _DIR_
@@ -72,10 +72,10 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 	With *--archive*: restore this time instead of the newest.
 
 *--incomplete*
-	*restore*: accept missing logs, and partitions that end before the time or lack offloaded records.
+	*restore*: accept missing logs, and partitions that may end early or lack offloaded records. *backup*: exit with 0 instead of 3; the file stays the same.
 
 *--known*=_NODES_, *--survivor*=_DIR_
-	*restore*: the checks of *quorate recover*. The first refuses members besides these nodes, and logs that no backup has. The second refuses backups that are behind the archive of that data directory.
+	*restore*: the checks of *quorate recover*. The first refuses members besides these nodes, and missing logs even if each backup has a single group. The second refuses backups that are behind the archive of that data directory.
 
 *--copy*
 	*restore*: bring offloaded records to the disks, so that the restored nodes never read the source's archive. *--cluster* and *--log* imply it.
@@ -100,7 +100,7 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 	*verify*, *diff*, *dump*, *archive list*: print JSON.
 
 *-o*, *--output*=_FILE_
-	*backup*: write to this file. The command replaces the file only when the backup is complete.
+	*backup*: write to this file. It gets mode 0600, and replaces only an earlier backup or an empty file, once all is written.
 
 *--majority-lost*
 	*backup*: include entries that the directories cannot prove committed, and take each log from the directory that reaches furthest.
@@ -123,14 +123,14 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 	*partial* accepts the transactions that stay torn, and *none* keeps every entry.
 
 *--check*, *--dry-run*
-	*restore*: check the source, list its contents and what a restore would lose, but write nothing.
+	*restore*: check the source, list its contents and what a restore would lose, but write nothing. It refuses what the restore would refuse.
 
 *-?*, *--help*; *--usage*
 	List the commands. After a command, print its arguments and options.
 
 # EXIT STATUS
 
-0 on success; 1 for damage, a difference or another failure; 2 for wrong usage.
+0 on success; 1 for damage, a difference or another failure; 2 for wrong usage; 3 if a backup was written, but is incomplete.
 
 # EXAMPLES
 

@@ -53,9 +53,9 @@ class Extent:
         self.end = self.offset + self.records
 
 
-def back_up(nodes, node, name="backup"):
+def back_up(nodes, node, name="backup", *options):
     path = os.path.join(nodes.directory, name)
-    said = tool(nodes, "backup", nodes.data(node), "-o", path)
+    said = tool(nodes, "backup", nodes.data(node), "-o", path, *options)
     diag(said.strip())
     return path, Extent(said)
 
@@ -66,9 +66,9 @@ def put_away(nodes):
         os.rename(nodes.data(node), nodes.data(node) + ".old")
 
 
-def restore_all(nodes, path):
+def restore_all(nodes, path, *options):
     for node in nodes.nodes:
-        tool(nodes, "restore", path, nodes.data(node), "--node", str(node))
+        tool(nodes, "restore", path, nodes.data(node), "--node", str(node), *options)
         tool(nodes, "verify", nodes.data(node))
         # As far as both reach: the old one has a tail that was not committed then, or not known so.
         tool(nodes, "diff", nodes.data(node) + ".old", nodes.data(node))
@@ -126,14 +126,14 @@ def of_nodes_that_were_killed():
             wait_settled(nodes, 1)
             nodes.kill_all()
             one.abort()
-        path, extent = back_up(nodes, 1)
+        path, extent = back_up(nodes, 1, "backup", "--incomplete")
         check(extent.end >= known, f"{known} records were known, {extent.end} are there")
         put_away(nodes)
-        restore_all(nodes, path)
+        restore_all(nodes, path, "--incomplete")
         nodes.start()
         nodes.leader()
-        equal(len(read_lines(nodes)), extent.end, "records")
-        one.given = extent.end
+        one.given = len(read_lines(nodes))
+        check(known <= one.given <= extent.end, f"{one.given} records")
         one.acked = known
         one.check_lines(read_lines(nodes))
         stop_and_compare(nodes)
@@ -167,7 +167,7 @@ def appending(nodes):
 
 
 def has_or_reports_the_last_record():
-    """a running node's backup has the last record, and so has a crashed sole voter's; another crashed node's has it or says so"""
+    """a running node's backup has the last record, and so has a crashed sole voter's; another crashed node's has it in its tail"""
     for count in (1, 3):
         with tap.small_cluster(nodes=count) as nodes:
             nodes.start()
@@ -178,9 +178,8 @@ def has_or_reports_the_last_record():
                 append_one(b"second")
                 nodes.wait_caught_up(node)
                 nodes.kill_all()
-            said = tool(nodes, "backup", nodes.data(node), "-o", os.path.join(nodes.directory, "crashed"))
-            is_reported = "LEFT OUT: 1 later entry" in said
-            equal(Extent(said).end, 1 if count == 3 and is_reported else 2, f"the end of a crashed node's backup: {said}")
+            options = ("--incomplete",) if count == 3 else ()
+            equal(back_up(nodes, node, "crashed", *options)[1].end, 2, "the end of a crashed node's backup")
 
 
 def segment_files(nodes, node):

@@ -51,7 +51,7 @@ def under_load(sources, settings):
     site.stop()
     nodes.kill_all()
     if len(paths) > 1:
-      nodes.quorate_log("restore", "--check", paths[0])
+      nodes.quorate_log("restore", "--check", paths[0], status=1)
       check("groups that no backup has" in restore(nodes, paths[0], status=1), "a missing backup is not named as the cause")
     said = [restore(nodes, *paths[::1 if node == 1 else -1], node=node) for node in nodes.nodes]
     check("the cut leaves out" in said[0], said[0])
@@ -184,7 +184,9 @@ def before_snapshots():
     trim(nodes, "debits", 15)
     late = back_up(nodes, 1)
     restore(nodes, early, late, "--cluster", "another")
-    check("the cut" not in restore(nodes, late) + restore(nodes, early, late, "--group", "1"), "a single group was cut")
+    for alone in ((late,), (early, late, "--group", "1")):
+      check("may be torn" in restore(nodes, *alone, status=1), "a single group tears its transactions silently")
+      check("the cut" not in restore(nodes, *alone, "--cut=none"), "a single group was cut")
     said = restore(nodes, early, late)
     check("group 2 lacks an earlier stage" in said and "transactions left out: 10" in said, said)
     equal(start(nodes), [list(range(10))] * 2, "the bank")
@@ -222,7 +224,7 @@ def lost_majority():
 
 
 def dry_run():
-  """The dry run of a recovery refuses what the recovery refuses, although each backup passes a check by itself"""
+  """A check, and the dry run of a recovery, refuse what the recovery refuses"""
   with tap.small_cluster(nodes=1, logs=(*BANK, "other")) as nodes:
     nodes.start()
     transfer(nodes, range(10))
@@ -231,7 +233,7 @@ def dry_run():
     shutil.rmtree(f"{nodes.data(1)}/group-00000002")
     path = f"{nodes.directory}/backup"
     nodes.quorate_log("backup", nodes.data(1), "-o", path)
-    nodes.quorate_log("restore", "--check", path)
+    check("groups that no backup has" in nodes.quorate_log("restore", "--check", path, status=1), "the check does not foresee the refusal")
     for mode in ("--dry-run", "--yes"):
       refused = nodes.quorate("recover", "--node", "1", path, mode, "--incomplete", check=False)
       check(refused.returncode == 1 and b"groups that no backup has" in refused.stderr, f"{refused}")
@@ -263,19 +265,13 @@ def full_disk():
 def inside_a_frame():
   """The cut ends a packed log inside a frame, several segments before its end"""
   with tap.small_cluster(logs=BANK, nodes=1) as nodes:
-    path, folder = f"{nodes.directory}/backup", f"{nodes.data(1)}/group-00000002"
     nodes.start()
     transfer(nodes, range(150))
-    nodes.stop()
-    shutil.copytree(folder, f"{path}.early")
+    early = back_up(nodes, 2)
     nodes.start()
     transfer(nodes, range(150, 1200))
     wait_for(lambda: len(glob.glob(f"{nodes.data(1)}/group-00000001/*.pack")) > 1, 120, "the log is packed")
-    nodes.stop()
-    shutil.rmtree(folder)
-    os.rename(f"{path}.early", folder)
-    nodes.quorate_log("backup", "--majority-lost", nodes.data(1), "-o", path)
-    restore(nodes, path, "--cut", "whole")
+    restore(nodes, early, back_up(nodes, 1), "--cut", "whole")
     equal(len(glob.glob(f"{nodes.data(1)}/group-00000001/*.pack")), 1, "the remaining files of frames")
     equal(start(nodes), [list(range(150))] * 2, "the bank")
     transfer(nodes, range(2000, 2200))

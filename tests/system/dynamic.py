@@ -332,15 +332,14 @@ def lost_data_is_not_new(nodes):
 def a_backup_has_it(nodes):
     """A cluster that is made of a backup serves it again, once it was told of it"""
     group = FIRST + 50
-    path = os.path.join(nodes.directory, "backup")
+    paths = [os.path.join(nodes.directory, f"backup-{node}") for node in nodes.nodes]
     nodes.stop()
-    # All of it: what was committed in the last second may not be known to be so in any directory.
-    subprocess.run([nodes.binary("quorate"), "backup", nodes.data(2), "--majority-lost", "-o", path],
-                   check=True, stderr=subprocess.DEVNULL, timeout=60)
+    # Of all nodes: what was committed in the last second may not be known to be so in any directory.
+    for node, path in zip(nodes.nodes, paths):
+        nodes.quorate_log("backup", nodes.data(node), "--incomplete", "-o", path)
     for node in nodes.nodes:
         os.rename(nodes.data(node), nodes.data(node) + ".before")
-        subprocess.run([nodes.binary("quorate"), "restore", path, nodes.data(node), "--node",
-                        str(node)], check=True, stdout=subprocess.DEVNULL, timeout=60)
+        nodes.quorate_log("restore", *paths, nodes.data(node), "--node", str(node))
     nodes.start()
     equal(listed(nodes, 1)[1], {}, "what node 1 lists before it is told")
     tell(nodes, opening(group, "kept"))

@@ -54,6 +54,7 @@ cluster_tests = {
   'audit': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'backlog': {'timeout': 300},
   'backup': {'timeout': 300},
+  'backup_incomplete': {'timeout': 120, 'tools': ['kafka'], 'needs': [libquorate.get_shared_lib()]},
   'backup_transactions': {'timeout': 600, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, libquorate.get_shared_lib()]},
   'bare_metal': {'timeout': 420, 'tools': ['vm', 'busybox'], 'heavy': true, 'needs': [quorate_bench_exe]},
   'bonds': {'timeout': 900, 'tools': ['vm', 'busybox'], 'heavy': true},

@@ -202,11 +202,12 @@ def test_partial_backup(nodes):
   nodes.quorate("log", "create", "elsewhere", "--nodes", "2")
   append(nodes, "elsewhere", "on node 2")
   file = f"{nodes.directory}/partial.backup"
-  wait_for(lambda: b"such as elsewhere/0" in nodes.quorate("backup", nodes.data(1), "-o", file).stderr, 60, "the backup names the log")
+  wait_for(lambda: b"such as elsewhere/0" in nodes.quorate("backup", nodes.data(1), "-o", file, check=False).stderr, 60, "the backup names the log")
   nodes.wait_caught_up(1, "_control")  # A node may learn of a log before it learns that the creation is committed.
   nodes.daemons.kill(1)
   nodes.stop(1)
-  nodes.quorate("backup", nodes.data(1), "-o", file)
+  equal(nodes.quorate("backup", nodes.data(1), "-o", file, check=False).returncode, 3, "the exit status of a partial backup")
+  check("MISSING" in (said := nodes.quorate_log("restore", "--check", file, status=1)), said)
   check("elsewhere/0: MISSING" in (said := recover(nodes, 1, file, "--yes", status=1)), said)
   check("1 missing log" in (said := recover(nodes, 1, file, "--dry-run", "--incomplete")), said)
 
@@ -237,9 +238,10 @@ def test_former_member():
     nodes.stop()
     files = [f"{nodes.directory}/{node}.backup" for node in (former, current)]
     for node, file in zip((former, current), files, strict=True):
-      equal(b"ENDS EARLY" in nodes.quorate("backup", nodes.data(node), "-o", file).stderr, node == former, f"the warning of node {node}")
-    check("INCOMPLETE" in (said := nodes.quorate("restore", "--check", files[0]).stdout.decode()), said)
-    check("left it" in (said := recover(nodes, 1, files[0], "--yes", status=1)), said)
+      said = nodes.quorate_log("backup", nodes.data(node), "-o", file, status=3 if node == former else 0)
+      equal("ENDS EARLY" in said, node == former, f"the warning of node {node}")
+    check("INCOMPLETE" in (said := nodes.quorate_log("restore", "--check", files[0], status=1)), said)
+    check("no member" in (said := recover(nodes, 1, files[0], "--yes", status=1)), said)
     check("sound" in (said := recover(nodes, 1, *files, "--dry-run")), said)
     shutil.rmtree(nodes.data(former))
     nodes.start()

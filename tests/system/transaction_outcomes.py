@@ -298,7 +298,7 @@ def restart_and_restore():
           nodes.quorate("append", log, input=b"x" * 100 + b"\n")
         nodes.wait_caught_up(1, log)
       nodes.kill_all()
-    nodes.quorate("backup", nodes.data(1), "-o", backup)
+    nodes.quorate("backup", nodes.data(1), "--incomplete", "-o", backup)
     nodes.quorate("backup", nodes.data(1), "--majority-lost", "-o", left)
     comes_back(nodes, committed)
     for source, members in ((backup, nodes.nodes), (left, [1])):
@@ -306,7 +306,7 @@ def restart_and_restore():
         shutil.rmtree(nodes.data(node))
       nodes.nodes = members
       for node in members:
-        nodes.quorate("restore", source, nodes.data(node), "--node", str(node), *(("--members", "1") if source == left else ()))
+        nodes.quorate("restore", source, nodes.data(node), "--node", str(node), *(("--members", "1") if source == left else ("--incomplete",)))
       comes_back(nodes, committed)
 
 

@@ -1,11 +1,12 @@
 /*
- * quorate-log backup: the logs of one node, as far as its directory proves that they are committed,
- * as one stream (docs/formats/backup.md). The node may run: nothing is written, and nothing locked.
+ * quorate-log backup: the logs of one node as one stream (docs/formats/backup.md). The node may run:
+ * nothing is written, and nothing locked.
  *
- * What an entry needs to be taken is that it is settled, or that a sound entry behind it, in the
- * same chain, says that it was committed, or that its stopped node is the only voter. Later entries
- * may have been acknowledged, but may also lose an election. The backup waits for a running node
- * to settle them (recent.c). It leaves out those that stay unproven, and reports them.
+ * An entry counts as committed if it is settled, if a sound entry behind it in the same chain says
+ * so, or if its stopped node is the only voter. Later entries may have been acknowledged, but may
+ * also lose an election. The backup waits for a running node to settle them (recent.c), and carries
+ * those of a stopped node as a tail. A backup that may lack acknowledged entries is still written,
+ * but its end items and its exit status say so.
  *
  * A group begins where the log does, with the snapshot that stands for what was in front of it. If
  * retention moves on and takes what was to be read, the group begins again, in the same stream; a
@@ -48,7 +49,9 @@ struct copy {
 	struct store_backup_group begin;
 	struct store_backup_end end; /* with the blocks of all rounds */
 	const char *survivor;	     /* the directory that had its last entries */
-	uint64_t unproven_count;
+	struct qr_configuration members;
+	enum tool_shortfall shortfall;
+	bool has_left;
 	bool has_offloaded;
 	bool is_deleted;
 };
@@ -63,12 +66,14 @@ static struct {
 	uint64_t point_ns;
 	uint64_t begun_ns; /* as in struct tool_backup */
 	bool has_transactions;
+	bool is_incomplete;
 	bool has_new_start; /* this pass has met a deleted log, or a log's deleted beginning */
 } stream;
 
 static struct tool_directory directories[TOOL_DIRECTORIES_MAX];
 static struct tool_names names; /* of the first one's groups */
 static struct tool_offloaded offloaded;
+static struct tool_reported reported;
 
 static void write_header(struct tool_output *output, const struct store_identity *identity)
 {
@@ -129,7 +134,8 @@ static enum qr_error copy_group(struct tool_backup *backup)
 		return QR_NOT_FOUND;
 	if (is_known) {
 		backup->has_offloaded = copy->has_offloaded;
-		backup->has_left = tool_backup_has_left(&copy->end);
+		backup->has_left = copy->has_left;
+		backup->members = copy->members;
 		backup->begin = copy->begin;
 		backup->end = copy->end;
 	} else if (stream.count == TOOL_GROUPS_MAX) {
@@ -151,7 +157,9 @@ static enum qr_error copy_group(struct tool_backup *backup)
 			      backup->begin,
 			      backup->end,
 			      directories[backup->survivors.best].path,
-			      .unproven_count = backup->unproven_count,
+			      .members = backup->members,
+			      .shortfall = backup->shortfall,
+			      .has_left = backup->has_left,
 			      .has_offloaded = backup->has_offloaded};
 	stream.ends++;
 	stream.has_transactions |= backup->has_transactions;
@@ -182,6 +190,7 @@ static bool back_up_group(const struct tool_options *options, struct tool_output
 		.up_to_damage = options->up_to_damage,
 		.round = stream.round,
 		.begun_ns = stream.begun_ns,
+		.reported = tool_reported_find(&reported, group),
 		.offloaded = options->local_only ? NULL : &offloaded,
 	};
 	uint64_t before_bytes = output->size_bytes;
@@ -281,7 +290,7 @@ static bool await_commits(const struct tool_options *options)
 	if (!await_files(options))
 		return false;
 	tool_directory_list(&directories[0]);
-	tool_recent_await(&directories[0], options);
+	tool_recent_await(&directories[0], options, &reported);
 	return await_files(options);
 }
 
@@ -297,10 +306,24 @@ static void await_point(void)
 	dp_time_sleep(lag_ns);
 }
 
+/* ---- what the backup lacks ---- */
+
+static const char *const shortfalls[] = {
+	[TOOL_SHORT_TAIL] = "the node did not know whether its last entries are committed: back up "
+			    "the other stopped nodes too, and restore the files together",
+	[TOOL_SHORT_UNPROVEN] = "its last entries may have been acknowledged, but were left out: "
+				"repeat the backup while the node runs with a quorum, or stop and "
+				"back up all nodes",
+	[TOOL_SHORT_NO_MEMBER] = "the node is no member of this log: back up a member too",
+	[TOOL_SHORT_LOST] = "the node has lost entries of this log: back up another node",
+	[TOOL_SHORT_BEHIND] = "other nodes have later records: back up one that is up to date",
+	[TOOL_SHORT_LEADERLESS] = "no leader has answered, so the node may be behind: repeat the "
+				  "backup when 'quorate status' shows one, or stop and back up all "
+				  "nodes",
+};
+
 static void print_copies(const struct tool_options *options)
 {
-	bool has_unproven = false;
-
 	for (const struct copy *copy = stream.copies; copy != stream.copies + stream.count;
 	     copy++) {
 		char name[TOOL_NAME_BYTES];
@@ -311,38 +334,76 @@ static void print_copies(const struct tool_options *options)
 			(void)fprintf(stderr, "group %u: its last entries are from %s\n",
 				      copy->group, copy->survivor);
 		}
-		if (copy->unproven_count != 0 && !copy->is_deleted) {
-			(void)fprintf(stderr,
-				      "group %u: %sLEFT OUT: %llu later %s that may have been "
-				      "acknowledged\n",
-				      copy->group, name, (unsigned long long)copy->unproven_count,
-				      copy->unproven_count == 1 ? "entry" : "entries");
-			has_unproven = true;
+		if (copy->shortfall != TOOL_SHORT_NONE && !copy->is_deleted &&
+		    !options->majority_lost) {
+			(void)fprintf(stderr, "group %u: %s%s\n", copy->group, name,
+				      shortfalls[copy->shortfall]);
+			stream.is_incomplete = true;
 		}
 	}
-	if (has_unproven) {
-		tool_complain(
-			"this node does not know whether the entries that were left out are "
-			"committed: repeat the backup while it runs with a quorum. If the other "
-			"nodes are lost, use --majority-lost");
-	}
 }
 
-static void warn_of_absent_partitions(void)
+static bool is_absent(const struct tool_names *now, qr_group group)
 {
-	const struct tool_name *first = NULL;
+	uint32_t at = QR_SEARCH(stream.copies, stream.count, group, group);
+
+	return (at == stream.count || stream.copies[at].group != group) &&
+	       !tool_names_is_deleted(now, group);
+}
+
+static void print_absent_partitions(void)
+{
+	char first[TOOL_NAME_BYTES] = "";
+	struct tool_names now;
 	uint32_t count = 0;
 
+	tool_names_init(&now, directories[0].directory.fd, 0);
 	TOOL_EACH (const struct tool_name, name, names.partitions) {
-		if (!tool_directory_has(&directories[0], name->group) && count++ == 0)
-			first = name;
+		if (is_absent(&now, name->group) && count++ == 0)
+			memcpy(first, name->text, sizeof(first));
 	}
-	if (first != NULL) {
-		tool_complain("this node has no replica of %u of the cluster's "
-			      "partitions, such as %s: back up other nodes too",
-			      count, first->text);
+	/* The node's roster lacks the control log, and logs that it has not heard of. */
+	for (uint32_t r = 0; count == 0 && r < reported.count; r++) {
+		if (reported.ends[r].end != 0 && is_absent(&now, reported.ends[r].group)) {
+			(void)snprintf(first, sizeof(first), "group %u", reported.ends[r].group);
+			count++;
+		}
 	}
+	tool_names_fini(&now);
+	if (count == 0)
+		return;
+	tool_complain("this node lacks some of the cluster's partitions, such as %s: back up other "
+		      "nodes too",
+		      first);
+	stream.is_incomplete = true;
 }
+
+/** True if the node shares a log with others, which may then have more of it. */
+static bool has_peers(void)
+{
+	for (uint32_t c = 0; c < stream.count; c++) {
+		if (stream.copies[c].members.voters != qr_nodes_of(directories[0].identity.node))
+			return true;
+	}
+	return false;
+}
+
+static int conclude(const struct tool_options *options)
+{
+	if (stream.begun_ns != 0 && reported.count == 0 && has_peers()) {
+		tool_complain("the other nodes were not asked whether this one is up to date: that "
+			      "needs 'quorate --config FILE backup'");
+	}
+	if (!stream.is_incomplete)
+		return TOOL_OK;
+	tool_complain(
+		"INCOMPLETE: the backup was written, but by itself it may lack acknowledged "
+		"records. Check it together with other nodes' backups: quorate restore --check "
+		"FILE...");
+	return options->incomplete ? TOOL_OK : TOOL_INCOMPLETE;
+}
+
+/* ---- all of it ---- */
 
 /** A log that was created during the backup is not missing from it, and nor is an unwanted group. */
 static bool is_row_wanted(const void *context, qr_group group)
@@ -393,12 +454,13 @@ static bool back_up_all(const struct tool_options *options, struct tool_output *
 			      "with `quorate restore --check` whether its transactions can be made "
 			      "whole");
 		stream.point_ns = 0;
+		stream.is_incomplete = true;
 	}
 	write_layouts(options, output);
 	write_trailer(output, identity->cluster);
 	print_copies(options);
 	if (sound && !options->group_given && !options->majority_lost)
-		warn_of_absent_partitions();
+		print_absent_partitions();
 	if (sound && stream.count == 0 && options->up_to_damage) {
 		tool_complain("nothing of any log is left here: there is no backup");
 		sound = false;
@@ -442,7 +504,7 @@ static int back_up(const struct tool_options *options)
 	whole = back_up_all(options, &output);
 	if (tool_output_close(&output, whole, &problem) != QR_OK)
 		return TOOL_FAIL("%s", problem.text);
-	return whole ? TOOL_OK : TOOL_FAILED;
+	return whole ? conclude(options) : TOOL_FAILED;
 }
 
 /** All of one cluster. */
@@ -482,6 +544,7 @@ int tool_backup(const struct tool_options *options)
 		tool_names_init(&names, directories[0].directory.fd,
 				directories[0].identity.cluster);
 		offloaded = (struct tool_offloaded){*options, .directory = directories[0].path};
+		reported = tool_reported_load(directories[0].identity.cluster);
 		status = back_up(options);
 		tool_names_fini(&names);
 	}

@@ -5,11 +5,23 @@
 #include "control/recovery/backup/names.h"
 #include "control/recovery/backup/offloaded.h"
 #include "control/recovery/backup/output.h"
+#include "control/recovery/backup/reported.h"
 #include "control/recovery/backup/survivors.h"
 #include "storage/format/backup.h"
 #include "storage/io/roster.h"
 
 #include <stdio.h>
+
+/** Why a group's copy may lack acknowledged entries. */
+enum tool_shortfall {
+	TOOL_SHORT_NONE,
+	TOOL_SHORT_TAIL,      /* it has entries that a restore keeps only with a quorum's backups */
+	TOOL_SHORT_UNPROVEN,  /* such entries were left out */
+	TOOL_SHORT_NO_MEMBER, /* the node has left the group, or has never joined it */
+	TOOL_SHORT_LOST,      /* the node has lost entries, and is not yet refilled */
+	TOOL_SHORT_BEHIND,    /* another replica has reported more */
+	TOOL_SHORT_LEADERLESS, /* no leader has told where the running node's log should end */
+};
 
 struct tool_backup {
 	struct tool_output *output;
@@ -33,12 +45,16 @@ struct tool_backup {
 	struct qr_configuration members;  /* the latest one that was read */
 	uint64_t
 		begun_ns; /* wall clock at the start of a running node's backup; 0: it is stopped */
-	uint64_t unproven_count; /* entries that were left out, but may have been acknowledged */
+	const struct ctl_reported_end
+		*reported; /* NULL: the nodes have said nothing of the group */
+	enum tool_shortfall shortfall;
+	struct store_prefix settled; /* the last entry that is certainly committed */
+	qr_nodes nodes;		     /* as in the end item */
 	struct store_problem problem;
 };
 
 /**
- * Write the group: its beginning, snapshots, committed entries, its end.
+ * Write the group: its beginning, snapshots, entries, its end.
  * Errors: QR_NOT_FOUND  never used, or nothing is new: nothing was written;
  *         QR_AGAIN      its beginning was given up meanwhile; once more supersedes what was
  *                       written;
@@ -49,10 +65,20 @@ QR_MUST_USE enum qr_error tool_backup_group(struct tool_backup *backup);
 /** Write the item that says that the group's log was deleted after an earlier round. */
 void tool_backup_deletion(struct tool_backup *backup);
 
-/** True if the copy ends where its node left the group, so that the log has probably gone on. */
-static inline bool tool_backup_has_left(const struct store_backup_end *end)
+/* With `settled` 0, this `settled_chain` marks a copy that ends early even if it has no entry. */
+#define TOOL_SHORT_CHAIN 1
+
+/** True if the copy is known to end early: its log has probably gone on. */
+static inline bool tool_backup_is_short(const struct store_backup_end *end)
 {
-	return end->last.index != 0 && end->settled == 0 && end->nodes == 0;
+	return end->settled == 0 && end->nodes == 0 &&
+	       (end->last.index != 0 || end->settled_chain == TOOL_SHORT_CHAIN);
+}
+
+/** False for the entries whose loss or survival changes no record, offset or member. */
+static inline bool tool_backup_is_change(const struct store_entry *entry)
+{
+	return entry->kind != QR_ENTRY_NOOP && entry->kind != QR_ENTRY_SESSION;
 }
 
 /** One line of what a backup has of a group; `name` of tool_names_find. */

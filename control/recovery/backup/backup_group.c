@@ -1,5 +1,5 @@
 /*
- * One group of a backup: where it begins, the snapshots, and the entries that are committed.
+ * One group of a backup: where it begins, the snapshots, the entries, and what it may lack.
  *
  * It begins at the latest snapshot at or below the log's start at which a log can begin: nothing
  * in front of that is ever needed, and a node that runs may be removing it. Snapshots that know of
@@ -9,10 +9,9 @@
  * A log that has offloaded records begins at a snapshot of the archive instead, and its entries up
  * to the node's first one come from there. So does what the node offloads during a long download.
  *
- * When the majority is lost for good, an entry at the end may have been acknowledged though nothing
- * here says so: then all that is sound is taken, of the directory whose log goes on furthest
- * (survivors.c). What it holds besides are records that were sent and never answered, which a
- * client has to expect anyway.
+ * An entry at the end may have been acknowledged though nothing here says so. A stopped node's copy
+ * carries this tail, and the restore decides on it (restore/ends.c). When the majority is lost for
+ * good, the tail is that of the directory whose log goes on furthest (survivors.c).
  */
 #include "control/recovery/backup/access.h"
 #include "control/recovery/backup/backup.h"
@@ -20,6 +19,8 @@
 #include "control/recovery/backup/members.h"
 #include "control/recovery/backup/run.h"
 #include "control/recovery/tool.h"
+
+#include "consensus/base/assert.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -365,6 +366,12 @@ static void note_members(struct tool_backup *backup, const struct store_entry *e
 	}
 }
 
+static bool is_sole_voter(const struct tool_backup *backup)
+{
+	return backup->members.voters == qr_nodes_of(backup->directories[0].identity.node) &&
+	       !qr_configuration_is_joint(&backup->members);
+}
+
 /**
  * True if the entry that was just read is committed because its node is the only voter, and has
  * elected itself. A running node's entry may not be durable yet, so the slots decide there.
@@ -373,25 +380,82 @@ static bool is_sole_voters_entry(const struct tool_backup *backup, const struct 
 {
 	const struct store_slot *slot = &source->replica.slot;
 
-	return backup->begun_ns == 0 && source->current == source->first &&
-	       backup->members.voters == qr_nodes_of(slot->node) &&
-	       !qr_configuration_is_joint(&backup->members) && slot->state.vote == slot->node &&
-	       !slot->state.amnesia;
+	return backup->begun_ns == 0 && source->current == source->first && is_sole_voter(backup) &&
+	       slot->state.vote == slot->node && !slot->state.amnesia;
 }
 
-/** Count the held entries that a client may have seen acknowledged before the backup began. */
-static uint64_t count_unproven(const struct tool_backup *backup, const struct archive_buffer *held)
+/** True if a client may have seen one of the held entries acknowledged before the backup began. */
+static bool has_unproven(const struct tool_backup *backup, const struct archive_buffer *held)
 {
 	struct store_entry entry;
-	uint64_t count = 0;
 
 	for (size_t at_bytes = 0; at_bytes < held->size_bytes &&
 				  store_entry_decode(held->data + at_bytes, &entry) == QR_OK;
 	     at_bytes += (size_t)entry.blocks * QR_BLOCK_BYTES) {
-		count += entry.kind != QR_ENTRY_NOOP &&
-			 (backup->begun_ns == 0 || entry.time_ns < backup->begun_ns);
+		if (tool_backup_is_change(&entry) &&
+		    (backup->begun_ns == 0 || entry.time_ns < backup->begun_ns))
+			return true;
 	}
-	return count;
+	return false;
+}
+
+static enum tool_shortfall judge_running(const struct tool_backup *backup,
+					 const struct store_slot *slot,
+					 const struct archive_buffer *held)
+{
+	const struct ctl_reported_end *reported = backup->reported;
+
+	if (slot->lazy) /* Its files never have the newest records, and its setting says so. */
+		return TOOL_SHORT_NONE;
+	if (reported != NULL && backup->end.last.index < reported->commit)
+		return TOOL_SHORT_BEHIND;
+	if (reported != NULL && reported->has_leader)
+		return TOOL_SHORT_NONE;
+	if (reported != NULL && !is_sole_voter(backup))
+		return TOOL_SHORT_LEADERLESS;
+	if (!tool_survivors_has_all(slot))
+		return TOOL_SHORT_LOST;
+	return has_unproven(backup, held) ? TOOL_SHORT_UNPROVEN : TOOL_SHORT_NONE;
+}
+
+static enum tool_shortfall judge_stopped(const struct tool_backup *backup,
+					 const struct tool_source *source,
+					 const struct archive_buffer *held)
+{
+	qr_index trimmed = backup->begin.start.before;
+
+	if (!tool_survivors_has_all(&source->replica.slot))
+		return TOOL_SHORT_LOST;
+	/* Offsets, because the election after the node's stop has added an entry. */
+	if (backup->reported != NULL && source->last.offset < backup->reported->end)
+		return TOOL_SHORT_BEHIND;
+	if (source->last.term > backup->begin.term) /* write_entries has ended early */
+		return TOOL_SHORT_UNPROVEN;
+	if (!has_unproven(backup, held))
+		return TOOL_SHORT_NONE;
+	/* To drop a tail, a restore needs an entry of the log before it. */
+	return trimmed != 0 && backup->end.last.index <= trimmed ? TOOL_SHORT_UNPROVEN
+								 : TOOL_SHORT_TAIL;
+}
+
+/** The committed entries are written. Find what the copy may lack, and add a stopped node's tail. */
+static void write_tail(struct tool_backup *backup, const struct tool_source *source,
+		       struct archive_buffer *held)
+{
+	bool is_stopped = backup->begun_ns == 0;
+
+	backup->settled = backup->end.last;
+	if (backup->has_left || qr_configuration_is_waiting(&backup->members)) {
+		backup->shortfall = TOOL_SHORT_NO_MEMBER;
+	} else {
+		backup->shortfall = is_stopped ? judge_stopped(backup, source, held)
+					       : judge_running(backup, &source->replica.slot, held);
+	}
+	if (!is_stopped || backup->shortfall > TOOL_SHORT_TAIL)
+		return;
+	let_go(backup, held, source->last.index);
+	QR_ASSERT(backup->end.last.index == source->last.index);
+	backup->nodes = qr_nodes_of(source->directories[source->current].identity.node);
 }
 
 static enum qr_error write_entries(struct tool_backup *backup, struct tool_source *source,
@@ -463,14 +527,22 @@ static void write_end(struct tool_backup *backup)
 	struct store_backup_end *end = &backup->end;
 	uint8_t block[STORE_BACKUP_BLOCK_BYTES];
 
-	end->settled = backup->has_left ? 0 : end->last.index;
-	end->settled_chain = backup->has_left ? 0 : end->last.chain;
 	if (backup->majority_lost) {
-		end->nodes = backup->survivors.nodes;
-		if (backup->survivors.settled.index < end->last.index) {
-			end->settled = backup->survivors.settled.index;
-			end->settled_chain = backup->survivors.settled.chain;
-		}
+		backup->nodes = backup->survivors.nodes;
+		backup->settled = backup->survivors.settled;
+		if (backup->up_to_damage && backup->nodes == 0 &&
+		    backup->settled.index >= end->last.index)
+			backup->shortfall = TOOL_SHORT_LOST;
+	}
+	if (backup->settled.index >= end->last.index)
+		backup->settled = end->last;
+	if (backup->shortfall > TOOL_SHORT_TAIL) {
+		end->settled_chain = TOOL_SHORT_CHAIN;
+		QR_ASSERT(tool_backup_is_short(end));
+	} else {
+		end->nodes = backup->nodes;
+		end->settled = backup->settled.index;
+		end->settled_chain = backup->settled.chain;
 	}
 	store_backup_end_encode(block, end);
 	tool_output_write(backup->output, (struct qr_span){block, sizeof(block)});
@@ -482,6 +554,7 @@ void tool_backup_deletion(struct tool_backup *backup)
 
 	continue_group(backup);
 	backup->end.time_ns = time_ns;
+	backup->settled = backup->end.last;
 	write_end(backup);
 }
 
@@ -529,16 +602,22 @@ static enum qr_error write_rest(struct tool_backup *backup, struct tool_source *
 	enum qr_error error = backup->has_offloaded ? write_offloaded(backup, source) : QR_OK;
 	struct archive_buffer held = {0}; /* the entries that nothing has proved committed yet */
 
+	if (error == QR_NOT_FOUND) { /* The node has later entries than this round can take. */
+		backup->settled = backup->end.last;
+		backup->shortfall = TOOL_SHORT_UNPROVEN;
+		return QR_OK;
+	}
 	if (error != QR_OK)
-		return error == QR_NOT_FOUND ? QR_OK : error;
+		return error;
 	error = tool_source_begin(source, &backup->end.last);
 	backup->problem = source->problem;
 	if (error == QR_OK && backup->majority_lost) {
 		error = write_survivors(backup, source);
 	} else if (error == QR_OK) {
 		error = write_entries(backup, source, &held);
+		if (error == QR_OK)
+			write_tail(backup, source, &held);
 	}
-	backup->unproven_count = count_unproven(backup, &held);
 	archive_buffer_fini(&held);
 	return error;
 }

@@ -14,10 +14,12 @@ void tool_backup_print(FILE *stream, const char *name, const struct store_backup
 		       const struct store_backup_end *end)
 {
 	unsigned long long before = begin->before.index;
+	const char *ending = tool_backup_is_short(end) ? "; ENDS EARLY" : "";
 	uint64_t now_ns = tool_wall_ns();
 
 	if (end->last.index == 0) {
-		(void)fprintf(stream, "group %u: %snothing committed\n", end->group, name);
+		(void)fprintf(stream, "group %u: %snothing committed%s\n", end->group, name,
+			      ending);
 		return;
 	}
 	(void)fprintf(
@@ -32,6 +34,5 @@ void tool_backup_print(FILE *stream, const char *name, const struct store_backup
 		(void)fprintf(stream, ", the newest %.1f s old",
 			      (double)(now_ns - end->time_ns) / QR_SECOND);
 	}
-	(void)fprintf(stream, "%s\n",
-		      tool_backup_has_left(end) ? "; ENDS EARLY: the node had left this log" : "");
+	(void)fprintf(stream, "%s\n", ending);
 }

@@ -18,11 +18,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define BUFFER_BYTES ((size_t)1 << 20)
 #define MEMORY_BYTES (TOOL_OUTPUT_BUFFERS * BUFFER_BYTES) /* a huge page, where there are some */
-#define FILE_MODE 0640
+#define FILE_MODE 0600 /* a backup has all records, and the hashes of passwords */
 
 static enum qr_error told(struct store_problem *problem, const char *name, int number)
 {
@@ -101,6 +102,36 @@ static int start_thread(struct tool_output *output)
 	return pthread_create(&output->thread, NULL, run, output);
 }
 
+/** True if nothing but an earlier backup would be lost, plain or encrypted. */
+static bool may_replace(const char *path)
+{
+	struct stat status;
+	char magic[4] = "";
+	bool is_read;
+	int fd;
+
+	if (stat(path, &status) != 0)
+		return true; /* If the path is wrong, creating the file says why. */
+	if (!S_ISREG(status.st_mode) || status.st_size == 0)
+		return S_ISREG(status.st_mode);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	is_read = read(fd, magic, sizeof(magic)) == sizeof(magic);
+	(void)close(fd);
+	return is_read && (memcmp(magic, "QRB1", sizeof(magic)) == 0 ||
+			   memcmp(magic, "QRA1", sizeof(magic)) == 0);
+}
+
+/** The shell creates the file of `> FILE` with the user's umask. */
+static void protect_standard_output(void)
+{
+	struct stat status;
+
+	if (fstat(STDOUT_FILENO, &status) == 0 && S_ISREG(status.st_mode))
+		(void)fchmod(STDOUT_FILENO, status.st_mode & FILE_MODE);
+}
+
 enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
 			       const struct seal_keyring *keys, struct store_problem *ret_problem)
 {
@@ -113,7 +144,15 @@ enum qr_error tool_output_open(struct tool_output *ret_output, const char *path,
 			ret_problem, QR_CONFIG,
 			"a backup is binary: send it to a file with -o FILE or > FILE");
 	}
-	if (path != NULL) {
+	if (path != NULL && !may_replace(path)) {
+		return store_problem_set(ret_problem, QR_CONFLICT,
+					 "%.160s exists, and is no readable backup: choose another "
+					 "name, or remove it",
+					 path);
+	}
+	if (path == NULL) {
+		protect_standard_output();
+	} else {
 		if (!dp_file_begin(&output->file, path, FILE_MODE))
 			return told(ret_problem, path, errno);
 		(void)fcntl(output->file.fd, F_SETFL, O_DIRECT); /* some file systems refuse it */

@@ -12,7 +12,7 @@
 #define PAUSE_NS (50 * QR_MS)
 #define PATIENCE_NS (2 * TOOL_LAG_NS) /* allows for a busy disk */
 
-static void await_group(struct tool_source *source, uint64_t deadline_ns)
+static void await_group(struct tool_source *source, qr_index commit, uint64_t deadline_ns)
 {
 	struct store_slot slot = source->replica.slot;
 	struct store_entry entry;
@@ -23,7 +23,8 @@ static void await_group(struct tool_source *source, uint64_t deadline_ns)
 		return;
 	while (dp_time_now() < deadline_ns && tool_source_next(source, &entry, &bytes) == QR_OK)
 		continue;
-	while (slot.settled.index < source->last.index && dp_time_now() < deadline_ns) {
+	while (slot.settled.index < qr_later(source->last.index, commit) &&
+	       dp_time_now() < deadline_ns) {
 		dp_time_sleep(PAUSE_NS);
 		if (!store_directory_await_files(&source->directories->directory) ||
 		    tool_replica_slot(&source->replica, &slot) != QR_OK)
@@ -31,19 +32,22 @@ static void await_group(struct tool_source *source, uint64_t deadline_ns)
 	}
 }
 
-void tool_recent_await(const struct tool_directory *directory, const struct tool_options *options)
+void tool_recent_await(const struct tool_directory *directory, const struct tool_options *options,
+		       const struct tool_reported *reported)
 {
 	uint64_t begun_ns = dp_time_now();
 
 	/* After TOOL_LAG_NS, the slots of all remaining groups have noted the earlier commits. */
 	for (uint32_t g = 0; g < directory->group_count && dp_time_now() < begun_ns + TOOL_LAG_NS;
 	     g++) {
+		const struct ctl_reported_end *end =
+			tool_reported_find(reported, directory->groups[g]);
 		struct tool_source source;
 
 		if ((options->group_given && options->group != directory->groups[g]) ||
 		    tool_source_look(&source, directory, 1, 0, directory->groups[g]) != QR_OK)
 			continue;
-		await_group(&source, begun_ns + PATIENCE_NS);
+		await_group(&source, end != NULL ? end->commit : 0, begun_ns + PATIENCE_NS);
 		tool_source_close(&source);
 	}
 }

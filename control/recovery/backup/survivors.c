@@ -49,8 +49,7 @@ static enum qr_error look_at_slots(struct tool_survivors *survivors, bool up_to_
 				continue;
 			return error;
 		}
-		if (error == QR_NOT_FOUND ||
-		    (has_all(&replica.slot) && replica.slot.state.doubt.term == 0))
+		if (error == QR_NOT_FOUND || tool_survivors_has_all(&replica.slot))
 			survivors->nodes |= qr_nodes_of(directory->identity.node);
 		if (error == QR_NOT_FOUND)
 			continue;

@@ -39,6 +39,12 @@ QR_MUST_USE enum qr_error tool_survivors_find(struct tool_survivors *survivors, 
 /** Begin to read what they have behind the settled prefix: first that of the best. */
 QR_MUST_USE enum qr_error tool_survivors_go_on(const struct tool_survivors *survivors,
 					       struct tool_source *ret_source);
+/** False if the replica may have lost entries that it had acknowledged. */
+static inline bool tool_survivors_has_all(const struct store_slot *slot)
+{
+	return !slot->state.amnesia && !slot->reset && slot->state.doubt.term == 0;
+}
+
 /** Of a log that ends in front of damage, because somebody wanted it so. */
 void tool_survivors_tell_loss(const struct store_problem *problem);
 

@@ -5,6 +5,7 @@
 #include "control/recovery/restore/choice.h"
 
 #include "consensus/base/search.h"
+#include "control/recovery/backup/backup.h"
 #include "control/recovery/backup/members.h"
 #include "control/recovery/replica/entries.h"
 
@@ -42,6 +43,9 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 		choice->group_count++;
 		*chosen = (struct tool_chosen){.group = end->group, .best = reading->backup};
 	}
+	if (tool_is_further(&end->last, &chosen->end))
+		chosen->is_short = false;
+	chosen->is_short |= tool_backup_is_short(end) && !tool_is_further(&chosen->end, &end->last);
 	/* Of two copies with the same end, the longer one allows more cuts. */
 	if (tool_is_further(&end->last, &chosen->end) ||
 	    (!tool_is_further(&chosen->end, &end->last) &&
@@ -59,6 +63,8 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 	if (chosen->term < reading->group.term)
 		chosen->term = reading->group.term;
 	chosen->nodes |= end->nodes;
+	chosen->vouching |= (uint32_t)(end->nodes != 0) << reading->backup;
+	choice->nodes[reading->backup] |= end->nodes;
 	chosen->is_deleted |= tool_input_is_deletion(&reading->group, end);
 	return QR_OK;
 }

@@ -8,7 +8,7 @@
 
 #include "consensus/seal/keyring.h"
 #include "control/recovery/backup/input.h"
-#include "control/recovery/replica/replica.h"
+#include "control/recovery/tool.h"
 
 struct tool_chosen {
 	qr_group group;
@@ -20,12 +20,15 @@ struct tool_chosen {
 	qr_index settled;	/* committed for certain up to here, as one of them knows, */
 	uint64_t settled_chain; /* and this is the digest of that entry */
 	struct qr_configuration configuration; /* who belonged to it at its end */
-	bool is_deleted;		       /* during one of the backups */
+	uint32_t vouching;		       /* bit b: backup b has added to `nodes` */
+	bool is_short;	  /* a backup with this end says that the log has gone on */
+	bool is_deleted;  /* during one of the backups */
 	uint64_t session; /* one of its producers' at its end; 0: there is room for another one */
 };
 
 struct tool_choice {
 	uint64_t cluster;
+	qr_nodes nodes[TOOL_DIRECTORIES_MAX]; /* by backup: the nodes that its end items name */
 	uint32_t group_count;
 	struct tool_chosen groups[TOOL_GROUPS_MAX]; /* ascending */
 };

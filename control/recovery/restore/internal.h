@@ -10,6 +10,13 @@
 #include "control/recovery/restore/settle.h"
 #include "control/recovery/restore/unfinished.h"
 
+/** Why a restored log may lack acknowledged entries. */
+enum doubt {
+	DOUBT_NONE,
+	DOUBT_SHORT, /* the backup that reaches furthest says that it ends early */
+	DOUBT_TAIL,  /* too few nodes' backups are here to decide on its last entries */
+};
+
 /** One group, as far as the input has brought it. */
 struct copy {
 	qr_group group;
@@ -26,6 +33,13 @@ struct copy {
 	qr_nodes earlier;      /* all its members before that entry */
 	bool is_discarded;     /* this node needs no files of it */
 	bool is_deleted;       /* during a backup */
+
+	/* From backups (ends.c): */
+	struct qr_configuration configuration; /* at the end of the source */
+	qr_index last_change; /* the last entry for which tool_backup_is_change holds */
+	qr_index last_kept;   /* the last entry without a tail that is dropped */
+	enum doubt doubt;
+	bool has_quorum; /* the backups have all entries of an election quorum */
 };
 
 struct restore {
@@ -44,7 +58,7 @@ struct restore {
 	struct tool_layout layout;
 	uint32_t missing_logs;		   /* of which the source has nothing */
 	uint32_t outdated_groups;	   /* of which the survivors' archive has more */
-	uint32_t left_groups;		   /* that come from a former member */
+	uint32_t short_groups;		   /* that have a doubt */
 	uint32_t lacking_groups;	   /* whose offloaded records the backups lack */
 	struct store_directory *directory; /* NULL: nothing is written */
 	uint64_t cluster;		   /* that the directory will belong to */
@@ -89,6 +103,15 @@ QR_MUST_USE enum qr_error tool_archived_cut(struct restore *restore, struct copy
 
 /** After the replay: print the access that the archive revokes later, and set `revocations`. */
 QR_MUST_USE enum qr_error tool_revocations_collect(struct restore *restore);
+
+/* ---- ends.c ---- */
+
+void tool_ends_take(struct copy *copy, const struct store_backup_item *item, const uint8_t *bytes);
+/** After all backups were read, and before the cut: choose each log's end, and note its doubt. */
+void tool_ends_decide(struct restore *restore);
+/** Name a tail that is dropped, and take it back. Errors: those of tool_restored_cut. */
+QR_MUST_USE enum qr_error tool_ends_apply(const struct restore *restore, struct copy *copy,
+					  const char *name);
 
 /* ---- losses.c ---- */
 

@@ -107,14 +107,38 @@ static void compare_with_archive(struct restore *restore)
 		compare_with_point(restore, newest);
 }
 
+/** True if each backup supplies a single group, as those of `backup --group` do. */
+static bool is_selection(const struct restore *restore)
+{
+	uint32_t seen = 0;
+
+	for (uint32_t c = 0; c < restore->count; c++) {
+		uint32_t bit = 1u << restore->copies[c].backup;
+
+		if ((seen & bit) != 0)
+			return false;
+		seen |= bit;
+	}
+	return true;
+}
+
+/** The roster of a `backup --group` has no other groups, but the control log and the file do. */
 static void find_missing_logs(struct restore *restore)
 {
-	tool_names_init_from(&restore->names, &restore->layout.roster, restore->cluster);
+	bool is_plain = restore->options->known == 0 && restore->options->survivor == NULL;
+	bool wants_all = !is_plain || !is_selection(restore);
+
+	tool_names_init_from(&restore->names, &restore->layout.roster,
+			     wants_all ? restore->cluster : 0);
 	TOOL_EACH (const struct tool_name, name, restore->names.partitions) {
 		if (find_copy(restore, name->group) == NULL)
 			note_missing(restore, name->text);
 	}
-	find_missing_created_logs(restore);
+	if (wants_all)
+		find_missing_created_logs(restore);
+	/* A plain restore may serve another machine, so this one's file only supplies names. */
+	if (is_plain)
+		restore->names.configured.size_bytes = 0;
 	if (restore->options->survivor != NULL)
 		compare_with_archive(restore);
 }
@@ -143,7 +167,7 @@ static void warn_of_deletions(const struct restore *restore)
 void tool_losses_survey(struct restore *restore)
 {
 	warn_of_deletions(restore);
-	if (restore->options->known != 0 || restore->options->survivor != NULL)
+	if (!restore->options->group_given)
 		find_missing_logs(restore);
 }
 
@@ -165,7 +189,7 @@ static bool is_cut_for_incomplete(const struct restore *restore)
 bool tool_losses_is_incomplete(const struct restore *restore)
 {
 	bool is_incomplete =
-		restore->lacking_groups + restore->missing_logs + restore->left_groups != 0;
+		restore->lacking_groups + restore->missing_logs + restore->short_groups != 0;
 
 	TOOL_EACH (const struct tool_planned, log, restore->plan.logs)
 		is_incomplete |= tool_plan_is_incomplete(&restore->plan, log);
@@ -187,11 +211,32 @@ static qr_nodes find_unknown_members(const struct restore *restore)
 	return members & ~restore->options->known;
 }
 
+static void print_doubts(const struct restore *restore)
+{
+	for (const struct copy *copy = restore->copies; copy != restore->copies + restore->count;
+	     copy++) {
+		char name[TOOL_NAME_BYTES];
+
+		if (copy->doubt == DOUBT_NONE)
+			continue;
+		tool_names_find(&restore->names, copy->group, name);
+		(void)printf(
+			"group %u: %sINCOMPLETE: %s\n", copy->group, name,
+			copy->doubt == DOUBT_TAIL
+				? "only the backups of a quorum, taken while its nodes were all "
+				  "stopped, can decide on the last entries"
+				: "the backup's node was behind, had lost entries, or was no "
+				  "member");
+	}
+}
+
 enum qr_error tool_losses_judge(struct restore *restore)
 {
 	qr_nodes unknown = find_unknown_members(restore);
 	const char *refusal = NULL;
 
+	if (restore->options->members == 0) /* else the decree names the loss */
+		print_doubts(restore);
 	if (unknown != 0) {
 		return store_problem_set(
 			&restore->problem, QR_CONFIG,
@@ -211,10 +256,9 @@ enum qr_error tool_losses_judge(struct restore *restore)
 	} else if (restore->missing_logs != 0) {
 		refusal = "the archive lacks a log of that time: choose a time before its creation "
 			  "or after its deletion, or accept the loss with --incomplete";
-	} else if (restore->left_groups != 0 && restore->options->known != 0 &&
-		   restore->options->survivor == NULL) {
-		refusal = "a log ends where the backup's node left it: add a current member's "
-			  "backup, or accept that with --incomplete";
+	} else if (restore->short_groups != 0 && restore->options->members == 0) {
+		refusal = "the backups may lack acknowledged records of those groups: add the "
+			  "backups of their other members, or accept the loss with --incomplete";
 	} else if (is_cut_for_incomplete(restore)) {
 		refusal = "the archive lacks the end of a deleted log, so other logs would lose "
 			  "records too: choose a time after its deletion, or accept that with "
@@ -239,6 +283,34 @@ static void print_loss(uint64_t count, const char *one, const char *many)
 		(void)printf("  %" PRIu64 " %s\n", count, count == 1 ? one : many);
 }
 
+/** A stopped node's backup shows the moment of that stop, which may be long before the backup. */
+static void print_time(const struct restore *restore)
+{
+	uint64_t time_ns = restore->whole.begun_ns;
+	const char *moment = "";
+	uint64_t newest_ns = 0;
+	bool has_lone_replica = false;
+
+	for (uint32_t c = 0; c < restore->count; c++) {
+		newest_ns = qr_later(newest_ns, restore->copies[c].end.time_ns);
+		has_lone_replica |=
+			restore->copies[c].end.nodes != 0 && !restore->copies[c].has_quorum;
+	}
+	for (uint32_t b = 0; restore->options->archive == NULL && b < restore->backup_count; b++) {
+		time_ns = qr_earlier(time_ns, restore->begun_ns[b]);
+		moment = "the backup, which began at ";
+	}
+	(void)printf("This restore would lose:\n  what was written after %s%s\n", moment,
+		     tool_time_text(time_ns).text);
+	if (has_lone_replica) {
+		(void)printf("  what the backup's stopped node had not received; its newest entry "
+			     "is from %s\n",
+			     tool_time_text(newest_ns).text);
+	}
+	if (restore->options->archive == NULL)
+		(void)printf("  all logs that only other nodes had: they start empty\n");
+}
+
 void tool_losses_print(const struct restore *restore)
 {
 	const struct tool_plan *plan = &restore->plan;
@@ -252,12 +324,13 @@ void tool_losses_print(const struct restore *restore)
 	     copy++) {
 		const struct tool_planned *planned = tool_plan_find(plan, copy->group);
 		const struct dp_cut_log *log = dp_cut_find_log(cut, copy->group);
-		qr_index last = planned != NULL ? planned->kept.index : copy->end.last.index;
+		qr_index last = planned != NULL ? planned->kept.index : copy->last_kept;
 		const struct archive_row *newest =
 			planned != NULL ? archive_point_find(&plan->history->newest, copy->group)
 					: NULL;
 
-		cut_entries += qr_later(last, log->last) - log->last;
+		if (planned != NULL || log->cut.cause != DP_CUT_NONE)
+			cut_entries += qr_later(last, log->last) - log->last;
 		torn += log->tear.cause != DP_CUT_NONE && !log->is_witness;
 		incomplete += planned != NULL && tool_plan_is_incomplete(plan, planned);
 		if (newest != NULL && newest->name[0] != '_') {
@@ -265,16 +338,12 @@ void tool_losses_print(const struct restore *restore)
 					 planned->kept.offset;
 		}
 	}
-	(void)printf("This restore would lose:\n  what was written after %s%s\n",
-		     restore->options->archive != NULL ? "" : "the backup, which began at ",
-		     tool_time_text(restore->whole.begun_ns).text);
-	if (restore->options->archive == NULL)
-		(void)printf("  all logs that only other nodes had: they start empty\n");
+	print_time(restore);
 	print_loss(later_records, "later record of these logs that the archive has",
 		   "later records of these logs that the archive has");
 	print_loss(cut_entries, "earlier entry, to keep transactions whole",
 		   "earlier entries, to keep transactions whole");
-	print_loss(incomplete + restore->left_groups, "partition's last records",
+	print_loss(incomplete + restore->short_groups, "partition's last records",
 		   "partitions' last records");
 	print_loss(restore->missing_logs, "missing log or partition", "missing logs or partitions");
 	print_loss(restore->lacking_groups,

@@ -151,6 +151,7 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 		copy->latest_index = item->kind == STORE_BACKUP_ENTRY ? item->entry.index
 								      : item->snapshot.base.index;
 	}
+	tool_ends_take(copy, item, bytes);
 	if (item->kind == STORE_BACKUP_ENTRY && copy->chosen != NULL &&
 	    item->entry.index == copy->chosen->settled &&
 	    store_entry_digest(bytes) != copy->chosen->settled_chain)
@@ -270,17 +271,14 @@ static void describe_ends(struct restore *restore)
 		copy->is_deleted |= chosen != NULL && chosen->is_deleted;
 		log->is_witness = copy->is_discarded =
 			copy->is_deleted && !restore->options->group_given;
-		log->is_complete =
-			chosen != NULL && chosen->nodes != 0 &&
-			qr_configuration_has_quorum(&chosen->configuration, chosen->nodes);
-		whole->has_survivors |= copy->end.nodes != 0 || restore->options->members != 0;
 	}
+	tool_ends_decide(restore);
 }
 
 static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 			       const struct dp_cut_log *log)
 {
-	const struct store_backup_end end = copy->end;
+	struct store_backup_end end = copy->end;
 	char name[TOOL_NAME_BYTES] = "";
 	enum qr_error error;
 
@@ -297,12 +295,14 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 	if (restore->names.partitions.size_bytes != 0)
 		tool_names_find(&restore->names, copy->group, name);
 	tool_backup_print(stdout, name, &copy->begin, &end);
-	restore->left_groups += tool_backup_has_left(&end);
 	if (restore->backup_count > 1) {
 		(void)printf("group %u: from %s\n", copy->group,
 			     restore->options->operands[copy->backup]);
 	}
-	error = tool_losses_note_offloaded(restore, copy);
+	error = wrote(restore, copy, tool_ends_apply(restore, copy, name));
+	end = copy->end;
+	if (error == QR_OK)
+		error = tool_losses_note_offloaded(restore, copy);
 	if (error != QR_OK || log->cut.cause == DP_CUT_NONE)
 		return error;
 	if (restore->directory != NULL)
@@ -559,6 +559,8 @@ static int restore_into(struct restore *restore, const char *path)
 			     restore->fingerprint, path, restore->plan.first_group, restore->count);
 		return TOOL_OK;
 	}
+	if (restore->options->known != 0) /* `quorate recover` asks for confirmation after this */
+		tool_losses_print(restore);
 	(void)printf("node %u's logs have the fingerprint %08x, and work only with nodes that have "
 		     "the same one, or an empty directory\n",
 		     restore->options->node,

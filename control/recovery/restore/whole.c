@@ -140,7 +140,7 @@ enum qr_error tool_whole_take(struct tool_whole *whole, const struct store_backu
 		whole->log = item->group.continues ? dp_cut_find_log(cut, item->group.group)
 						   : dp_cut_add_log(cut, item->group.group,
 								    item->group.start.before);
-	} else if (cut->keeps_all && !cut->is_settled) {
+	} else if (whole->options->cut == TOOL_CUT_NONE && !cut->is_settled) {
 		return QR_OK;
 	} else if (item->kind == STORE_BACKUP_SNAPSHOT) {
 		error = take_snapshot(whole, &item->snapshot, bytes);
@@ -232,6 +232,14 @@ static void print_tear(const struct tool_whole *whole, const struct dp_cut_log *
 	}
 }
 
+/** No cut can match one group of a backup with logs that stay as they are. */
+static bool is_torn_alone(const struct tool_whole *whole)
+{
+	return whole->options->archive == NULL && whole->cut.log_count == 1 &&
+	       (whole->logs[0].absent.cause != DP_CUT_NONE ||
+		(whole->options->group_given && whole->logs[0].has_parts));
+}
+
 enum qr_error tool_whole_judge(const struct tool_whole *whole, struct store_problem *ret_problem)
 {
 	const struct tool_options *options = whole->options;
@@ -266,9 +274,11 @@ enum qr_error tool_whole_judge(const struct tool_whole *whole, struct store_prob
 			"whole transactions need a cut of more than 5 minutes: add the backup of a "
 			"node that was up to date, allow the cut with --cut=whole, or accept the "
 			"torn ones with --cut=partial";
-	} else if (options->check && options->known == 0) {
-		return QR_OK; /* Each file must pass by itself, unless `recover` rehearses. */
-	} else if (has[DP_CUT_ABSENT] && whole->cut.log_count > 1) {
+	} else if (is_torn_alone(whole)) {
+		refusal =
+			"this group shares transactions with groups that are not restored, so they "
+			"may be torn: restore all groups together, or accept that with --cut=none";
+	} else if (has[DP_CUT_ABSENT]) {
 		refusal = "transactions have parts in groups that no backup has: name the other "
 			  "nodes' backups too, or continue without those groups with --cut=partial";
 	} else if (is_cut && whole->has_survivors && options->cut == TOOL_CUT_DEFAULT) {
@@ -276,7 +286,8 @@ enum qr_error tool_whole_judge(const struct tool_whole *whole, struct store_prob
 			  "allow that with --cut=whole, or keep them and accept torn transactions "
 			  "with --cut=none";
 	}
-	if (refusal == NULL || options->cut == TOOL_CUT_PARTIAL || whole->cut.keeps_all)
+	if (refusal == NULL || options->cut == TOOL_CUT_PARTIAL || options->cut == TOOL_CUT_NONE ||
+	    (whole->cut.keeps_all && options->archive != NULL))
 		return QR_OK;
 	return store_problem_set(ret_problem, QR_CONFLICT, "%s", refusal);
 }

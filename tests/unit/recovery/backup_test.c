@@ -2,6 +2,8 @@
 #include "tests/unit/recovery/logs.h"
 #include "tests/unit/storage/io/files.h"
 
+#include "consensus/base/crc.h"
+#include "storage/format/backup.h"
 #include "tests/unit/unit.h"
 
 #include <fcntl.h>
@@ -41,6 +43,13 @@ static void back_up(const char *text)
 static void restore(unsigned number)
 {
 	if (LOGS_RUN("restore", file, logs_paths[number], "--node", "1") != 0)
+		fail_msg("%s", logs_output);
+}
+
+/** After a lost majority. An entry that names the new voters follows the backup's. */
+static void restore_alone(unsigned number)
+{
+	if (LOGS_RUN("restore", file, logs_paths[number], "--node=1", "--members=1") != 0)
 		fail_msg("%s", logs_output);
 }
 
@@ -97,16 +106,114 @@ static void what_is_restored_is_the_same(void **state)
 	opens_with(1, 150);
 }
 
-static void what_is_not_committed_is_left_out(void **state)
+/** The backup is written, but does not pass as complete. */
+static void back_up_incomplete(unsigned number, const char *path, const char *text)
+{
+	assert_int_equal(LOGS_RUN("backup", logs_paths[number], "-o", path), 3);
+	said(text);
+	assert_int_equal(LOGS_RUN("restore", "--check", path), 1);
+	said("group 3: INCOMPLETE");
+	assert_null(strstr(logs_output, "sound"));
+}
+
+static void restore_incomplete(unsigned number)
+{
+	if (LOGS_RUN("restore", file, logs_paths[number], "--node=1", "--incomplete") != 0)
+		fail_msg("%s", logs_output);
+}
+
+static void a_tail_without_a_quorum_is_refused_or_dropped(void **state)
 {
 	(void)state;
 	logs_make_settled(0, 100, 120, 150);
-	back_up("entries 1 to 120");
-	back_up("group 3: LEFT OUT: 30 later entries that may have been acknowledged");
-	restore(1);
+	back_up_incomplete(0, file, "entries 1 to 150");
+	refused("--incomplete");
+	assert_int_equal(LOGS_RUN("restore", "--check", file, file), 1); /* still one node */
+	assert_int_equal(LOGS_RUN("restore", "--check", file, "--incomplete"), 0);
+	said("INCOMPLETE: 1 groups");
+	restore_incomplete(1);
+	said("group 3: LEFT OUT: entries 121 to 150");
 	assert_int_equal(LOGS_RUN("diff", logs_paths[0], logs_paths[1]), 0);
 	said("identical up to entry 120");
 	opens_with(1, 120);
+	assert_int_equal(LOGS_RUN("backup", logs_paths[0], "-o", file, "--incomplete"), 0);
+	assert_int_equal(LOGS_RUN("restore", "--check", file), 1);
+}
+
+/** Make a stopped node's backup that of node 2, because the test's directories are all node 1's. */
+static void relabel(const char *path)
+{
+	size_t size_bytes = (size_t)size_of(path);
+	uint8_t *bytes = malloc(size_bytes);
+	uint8_t *trailer = bytes + size_bytes - BLOCK_BYTES;
+	int fd = open(path, O_RDWR | O_CLOEXEC);
+	struct store_backup_item item;
+
+	assert_int_equal(read(fd, bytes, size_bytes), size_bytes);
+	assert_int_equal(store_backup_decode(trailer - BLOCK_BYTES, &item), QR_OK);
+	assert_int_equal(item.end.nodes, qr_nodes_of(FILES_NODE));
+	item.end.nodes = qr_nodes_of(2);
+	store_backup_end_encode(trailer - BLOCK_BYTES, &item.end);
+	assert_int_equal(store_backup_decode(trailer, &item), QR_OK);
+	item.trailer.crc = qr_crc32c(0, bytes, size_bytes - BLOCK_BYTES);
+	store_backup_trailer_encode(trailer, &item.trailer);
+	assert_int_equal(pwrite(fd, bytes, size_bytes, 0), size_bytes);
+	(void)close(fd);
+	free(bytes);
+}
+
+/** Restore directory 2 from backups of the directories 0 and 1, which are two of three voters. */
+static void restore_from_a_quorum(int second_status, const char *text)
+{
+	char other[PATH_MAX + 32];
+
+	(void)snprintf(other, sizeof(other), "%s/other", logs_base);
+	assert_int_equal(LOGS_RUN("backup", logs_paths[0], "-o", file), 3);
+	assert_int_equal(LOGS_RUN("backup", logs_paths[1], "-o", other), second_status);
+	relabel(other);
+	assert_int_equal(LOGS_RUN("restore", "--check", other, file), 0);
+	said("sound");
+	assert_int_equal(LOGS_RUN("restore", file, other, logs_paths[2], "--node=1"), 0);
+	assert_int_equal(LOGS_RUN("verify", logs_paths[2]), 0);
+	said(text);
+}
+
+static void a_quorum_keeps_the_tail(void **state)
+{
+	(void)state;
+	logs_make_settled(0, 100, 100, 100);
+	logs_make_settled(1, 100, 100, 100);
+	logs_append(0, 1, 40);
+	restore_from_a_quorum(0, "settled up to 140: sound");
+}
+
+static void a_quorum_drops_a_tail_that_lost_an_election(void **state)
+{
+	(void)state;
+	logs_make_settled(0, 100, 100, 100);
+	logs_make_settled(1, 100, 100, 100);
+	logs_append(0, 1, 40);
+	logs_append(1, 2, 3);
+	restore_from_a_quorum(3, "settled up to 103: sound");
+}
+
+static void only_a_backup_is_replaced(void **state)
+{
+	struct stat status;
+	int fd = open(file, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+
+	(void)state;
+	logs_make_settled(0, 3, 3, 3);
+	assert_int_equal(write(fd, "a key", 5), 5);
+	(void)close(fd);
+	assert_int_equal(LOGS_RUN("backup", logs_paths[0], "-o", file), 1);
+	said("is no readable backup");
+	assert_int_equal(size_of(file), 5);
+	assert_int_equal(truncate(file, 0), 0); /* as mktemp leaves it */
+	back_up("entries 1 to 3");
+	back_up("entries 1 to 3");
+	assert_int_equal(stat(file, &status), 0);
+	assert_int_equal(status.st_mode & 0777, 0600);
 }
 
 static void a_stopped_sole_voter_proves_all_its_entries(void **state)
@@ -131,8 +238,8 @@ static void a_log_of_which_nothing_is_committed_begins_as_a_new_one(void **state
 {
 	(void)state;
 	logs_make(0, 20, 20);
-	back_up("group 3: nothing committed");
-	restore(1);
+	back_up_incomplete(0, file, "entries 1 to 20");
+	restore_incomplete(1);
 	opens_with(1, 0);
 }
 
@@ -395,9 +502,10 @@ static void when_the_majority_is_lost_all_that_is_left_is_taken(void **state)
 	if (LOGS_RUN("backup", logs_paths[0], "--majority-lost", "-o", file) != 0)
 		fail_msg("%s", logs_output);
 	said("entries 1 to 150");
-	restore(1);
-	assert_int_equal(LOGS_RUN("diff", logs_paths[0], logs_paths[1]), 0);
-	said("identical up to entry 150");
+	refused("--incomplete");
+	restore_alone(1);
+	assert_int_equal(LOGS_RUN("verify", logs_paths[1]), 0);
+	said("settled up to 151: sound");
 }
 
 /** Two that are left, of a log that goes on from a common prefix. */
@@ -407,7 +515,7 @@ static void survivors(unsigned first, unsigned second, const char *text)
 		     file) != 0)
 		fail_msg("%s", logs_output);
 	said(text);
-	assert_int_equal(LOGS_RUN("restore", "--check", file), 0);
+	assert_int_equal(LOGS_RUN("restore", "--check", file, "--members=1"), 0);
 }
 
 static void of_all_that_are_left_the_longest_log_is_taken(void **state)
@@ -419,7 +527,7 @@ static void of_all_that_are_left_the_longest_log_is_taken(void **state)
 	logs_append(1, 1, 40);
 	survivors(0, 1, "entries 1 to 140");
 	survivors(1, 0, "entries 1 to 140");
-	restore(2);
+	restore_alone(2);
 	assert_int_equal(LOGS_RUN("diff", logs_paths[1], logs_paths[2]), 0);
 	said("identical up to entry 140");
 }
@@ -435,7 +543,7 @@ static void a_later_term_counts_for_more_than_length(void **state)
 	survivors(0, 1, "entries 1 to 103");
 	said("term 2");
 	survivors(1, 0, "entries 1 to 103");
-	restore(2);
+	restore_alone(2);
 	assert_int_equal(LOGS_RUN("diff", logs_paths[1], logs_paths[2]), 0);
 	said("identical up to entry 103");
 }
@@ -483,11 +591,11 @@ static void survivors_mend_each_other(void **state)
 	survivors(0, 1, "is damaged: it and what follows come from");
 	survivors(0, 1, "entries 1 to 340");
 	survivors(1, 0, "entries 1 to 340");
-	restore(2);
+	restore_alone(2);
 	assert_int_equal(LOGS_RUN("diff", logs_paths[1], logs_paths[2]), 0);
 	said("identical up to entry 300");
 	assert_int_equal(LOGS_RUN("verify", logs_paths[2]), 0);
-	said("340 entries");
+	said("341 entries");
 }
 
 static void what_no_survivor_has_is_not_passed_over(void **state)
@@ -505,7 +613,7 @@ static void what_no_survivor_has_is_not_passed_over(void **state)
 				  "--up-to-damage", "-o", file),
 			 0);
 	said("FROM THERE ON IS LOST");
-	assert_int_equal(LOGS_RUN("restore", "--check", file), 0);
+	assert_int_equal(LOGS_RUN("restore", "--check", file), 1);
 	assert_int_equal(LOGS_RUN("verify", logs_paths[0]), 1);
 	said("'quorate backup --majority-lost --up-to-damage' saves what is left");
 	assert_int_equal(LOGS_RUN("restore", file, logs_paths[2], "--node=1", "--members=1"), 0);
@@ -569,8 +677,8 @@ static void others_are_taken_without(const char *text)
 	said(text);
 	said("GROUP 3 IS LOST");
 	said("group 5: entries 1 to 5");
-	assert_int_equal(LOGS_RUN("restore", "--check", file), 0);
-	said("sound: 1 groups");
+	assert_int_equal(LOGS_RUN("restore", "--check", file, "--members=1"), 0);
+	said(": 1 groups");
 }
 
 static void a_log_without_its_slots_can_be_left_out(void **state)
@@ -631,12 +739,13 @@ static void of_several_backups_the_longest_log_is_taken(void **state)
 	logs_append(1, 2, 3);
 	assert_int_equal(LOGS_RUN("backup", logs_paths[0], "--majority-lost", "-o", file), 0);
 	assert_int_equal(LOGS_RUN("backup", logs_paths[1], "--majority-lost", "-o", other), 0);
-	assert_int_equal(LOGS_RUN("restore", file, other, logs_paths[2], "--node=1"), 0);
+	assert_int_equal(LOGS_RUN("restore", file, other, logs_paths[2], "--node=1", "--members=1"),
+			 0);
 	said("entries 1 to 103");
 	assert_int_equal(LOGS_RUN("diff", logs_paths[1], logs_paths[2]), 0);
 	said("identical up to entry 103");
-	assert_int_equal(LOGS_RUN("restore", "--check", file, other), 0);
-	said("sound: 1 groups");
+	assert_int_equal(LOGS_RUN("restore", "--check", file, other, "--members=1"), 0);
+	said("INCOMPLETE: 1 groups");
 	assert_int_equal(LOGS_RUN("restore", file, "-", logs_paths[2], "--node=1"), 1);
 	said("into a file");
 }
@@ -729,7 +838,10 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(what_is_restored_is_the_same),
-		TEST(what_is_not_committed_is_left_out),
+		TEST(a_tail_without_a_quorum_is_refused_or_dropped),
+		TEST(a_quorum_keeps_the_tail),
+		TEST(a_quorum_drops_a_tail_that_lost_an_election),
+		TEST(only_a_backup_is_replaced),
 		TEST(a_stopped_sole_voter_proves_all_its_entries),
 		TEST(a_log_of_which_nothing_is_committed_begins_as_a_new_one),
 		TEST(a_log_without_its_beginning_comes_with_its_snapshots),

@@ -1,0 +1,21 @@
+/*
+ * A replica's files cannot show what it has never received. So `quorate backup` first asks the
+ * nodes where each partition ends, and hands the answers to quorate-log in an inherited file.
+ */
+#ifndef CTL_BASE_REPORTED_END_H
+#define CTL_BASE_REPORTED_END_H
+
+#include "consensus/base/types.h"
+
+/* The environment variable with the file's descriptor. The file is an array, ascending by group. */
+#define CTL_REPORTED_ENDS_VARIABLE "QUORATE_ENDS_FD"
+
+struct ctl_reported_end {
+	uint64_t cluster;
+	qr_index commit; /* the highest that any replica has reported */
+	qr_offset end;	 /* likewise; one past the last committed record */
+	qr_group group;
+	uint32_t has_leader; /* 0: more may be committed than the replicas have reported */
+};
+
+#endif

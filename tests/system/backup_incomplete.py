@@ -1,0 +1,63 @@
+#!/usr/bin/python3
+"""A backup that may lack acknowledged records says so, and the backups of all nodes lack none."""
+
+import tap
+from restoring import connect
+from tap import check, equal
+
+
+def back_up(nodes, node):
+  """Returns the file, the exit status and the messages."""
+  path = f"{nodes.directory}/{node}.backup"
+  done = nodes.quorate("backup", nodes.data(node), "-o", path, check=False)
+  return path, done.returncode, done.stderr.decode()
+
+
+def is_refused(nodes, path):
+  said = nodes.quorate_log("restore", "--check", path, status=1)
+  done = nodes.quorate("recover", "--node", "1", path, "--yes", check=False)
+  return "INCOMPLETE" in said and "sound" not in said and done.returncode == 1 and b"--incomplete" in done.stderr
+
+
+def crashed_cluster():
+  """After a crash of all nodes, no backup passes without the last records, and together they restore all"""
+  with tap.running_cluster() as nodes:
+    with connect(nodes) as client:
+      producer = client.producer("demo")
+      for number in range(50):
+        producer.append(str(number))
+      nodes.kill_all()
+    backups = [back_up(nodes, node) for node in nodes.nodes]
+    for path, status, said in backups:
+      check(is_refused(nodes, path) if status == 3 else status == 0 and " 50 records" in said, said)
+    paths = [path for path, _, _ in backups]
+    check("sound" in (said := nodes.quorate_log("restore", "--check", *paths)), said)
+    for node in nodes.nodes:
+      nodes.quorate("recover", "--node", str(node), *paths, "--yes")
+    nodes.start()
+    equal(nodes.quorate("read", "demo").stdout.split(), [b"%d" % number for number in range(50)], "the records")
+
+
+def lagging_follower():
+  """The backup of a follower that has missed records, or that finds no leader, is incomplete"""
+  with tap.running_cluster() as nodes:
+    leader = nodes.leader()
+    follower, other = (node for node in nodes.nodes if node != leader)
+    nodes.quorate("append", "demo", input=b"early\n")
+    equal(back_up(nodes, follower)[1], 0, "the status for a follower that keeps up")
+    nodes.stop(follower)
+    equal(back_up(nodes, follower)[1], 0, "the status for a stopped follower that has missed nothing")
+    nodes.quorate("append", "demo", input=b"late\n")
+    path, status, said = back_up(nodes, follower)
+    check(status == 3 and "later records" in said, said)
+    check("INCOMPLETE" in nodes.quorate_log("restore", "--check", path, status=1), "the file has forgotten the lag")
+    check("sound" in nodes.quorate_log("restore", "--check", path, back_up(nodes, other)[0]), "a current backup does not complete it")
+    nodes.stop(leader, other)
+    nodes.start(follower)
+    path, status, said = back_up(nodes, follower)
+    check(status == 3 and "no leader" in said, said)
+    nodes.stop(follower)
+    check(is_refused(nodes, path), "the backup passes")
+
+
+tap.run([crashed_cluster, lagging_follower])
