@@ -240,6 +240,7 @@ def lose_majority(operator):
     for name in operator.model.logs:
       for node in (site.running() * 2)[:3]:
         site.run("member", "transfer", f"{name}/0", node, "--timeout", 2, is_quiet=True)
+        operator.append(name, 0, 1)
     moves.append(operator)
   operator.crash_after_append()
   words = continue_with(operator, survivors, require_done(rehearse_survivors(operator, survivors)))

@@ -25,7 +25,7 @@ def replace_missing_logs(operator, survivors, warning):
     elif f"log {name}" in site.file:
       site.file[f"log {name}"]["replicas"] = ",".join(map(str, survivors))
       site.file[f"log {name}"].pop("standby", None)
-    else:
+    elif not name.startswith("_"):
       doomed.add(name)
     site.save()
   for name in sorted(doomed):

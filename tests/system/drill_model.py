@@ -52,6 +52,11 @@ class Log:
   is_configured: bool = False
   may_be_gone: bool = False
   records: list = dataclasses.field(default_factory=list)
+  sent: set = dataclasses.field(default_factory=set)  # every value, including those that are no longer owed
+
+  def add(self, records):
+    self.records += records
+    self.sent.update(record.value for record in records)
 
   def expire(self, now_s):
     """Forget the records that the present retention covers. A later, longer retention does not bring them back."""
@@ -70,6 +75,7 @@ class Log:
     """Compare with all that a reader got: {value: (partition, offset)}."""
     foreign = [value.split()[0] for value in read if value.split()[0] != self.origin]
     require(not foreign, 1, f"log '{name}' serves {len(foreign)} records that were appended to {sorted(set(foreign))}")
+    require(self.sent.issuperset(read), 2, f"log '{name}' serves {len(set(read) - self.sent)} records that the restored source did not have")
     owed = [record for record in self.records if record.is_owed]
     lost = [record.value.split()[1] for record in owed if record.value not in read]
     require(not lost, 1, f"log '{name}' lacks {len(lost)} of {len(owed)} acknowledged records: numbers {' '.join(lost[:12])}")

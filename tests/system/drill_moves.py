@@ -140,6 +140,8 @@ def check_restored(operator, name, log, outcome, began_s):
   """The log must have all its records, including those that had outlived their retention before the restore began."""
   if "--no-retention" in outcome.options:
     log.retention_bytes = log.retention_age_s = 0
+  if operator.retention(name).get("retention_age_ms") == 0:
+    log.retention_age_s = 0
   aged = [record for record in log.records if 0 < log.retention_age_s <= began_s - record.acked_s]
   deadline_s = time.monotonic() + 6  # Retention deletes within five seconds.
   while aged and time.monotonic() < deadline_s:
@@ -204,7 +206,7 @@ def back_up(operator):
 
 def enable_archive(operator):
   archive = operator.site.archive
-  operator.achieve("archive", "enable", archive.url, "--archive-key", archive.key_file, "--interval", "1s")
+  operator.achieve("archive", "enable", archive.url, "--archive-key", archive.key_file, "--interval", "1s", confirmations=("--new-timeline",))
   operator.has_archive = True
 
 

@@ -90,7 +90,7 @@ class Operator:
     values = [self._new_value(log) for _ in range(count)]
     sent_s = time.time()
     answer = self.site.run("append", f"{name}/{partition}", "--retry", timeout_s, "--timeout", timeout_s, lines=values, is_quiet=True)
-    log.records += [Record(value, partition, sent_s, time.time(), answer.code == 0) for value in values]
+    log.add([Record(value, partition, sent_s, time.time(), answer.code == 0) for value in values])
     log.expire(time.time())
     if answer.code or count > 1:
       self.site.say(f"append {values[0].split()[1]} to {values[-1].split()[1]} to {name}/{partition}: exit {answer.code}", answer.text * bool(answer.code))
@@ -104,7 +104,7 @@ class Operator:
     with process.stdin:
       os.write(process.stdin.fileno(), f"{value}\n".encode())
       self.site.wait(lambda: os.fstat(process.files[1].fileno()).st_size, f"log '{name}' acknowledges a record")
-      log.records.append(Record(value, 0, sent_s, time.time(), True))
+      log.add([Record(value, 0, sent_s, time.time(), True)])
       log.expire(time.time())
       self.site.stop(self.site.members(), is_crash=True)
       process.kill()
@@ -201,13 +201,16 @@ class Operator:
   def wait_daemons(self):
     self.site.wait(lambda: all(map(self.site.is_daemon_ready, self.site.daemons.processes)), "the daemons are ready")
 
+  def retention(self, name):
+    """The limits that a daemon reports; empty if none answers."""
+    return {row["setting"]: int(row["value"]) for row in self.site.ask("log", "settings", name) or () if row["setting"].startswith("retention")}
+
   def check_retention(self):
     """Retention deletes with a delay, so a lowered one could escape the last check."""
     self.wait_daemons()
     for name, log in self.model.logs.items():
       def keeps_enough():
-        settings = {row["setting"]: int(row["value"]) for row in self.site.ask("log", "settings", name) or () if row["setting"].startswith("retention")}
-        if settings and log.keeps_less(settings):
+        if (settings := self.retention(name)) and log.keeps_less(settings):
           self.site.say(f"log '{name}' has a lower retention than was chosen: {settings}")
           require(self._serves(name), 3, f"log '{name}' fails")
           return False
