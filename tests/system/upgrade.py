@@ -135,6 +135,27 @@ def a_confirmed_cluster_ignores_the_previous_release():
         nodes.wait_healthy()
 
 
+def revisions_begin_with_the_confirmation():
+    """Records and rosters stay readable for 0.5.0 until the upgrade is confirmed, which gives every log revision 1"""
+    with tap.small_cluster({"control": {"nodes": "1", "spare": "4"}}, nodes=1) as nodes, Daemons(nodes) as daemons:
+        def revisions():
+            return re.findall(r"revision=(\d+)", ask(nodes, 1, "log list"))
+
+        nodes.build = released_build()
+        nodes.start()
+        daemons.start()
+        nodes.quorate("log", "create", "older")
+        change(nodes, daemons, 1, tap.BUILD)
+        nodes.quorate("log", "create", "newer")
+        nodes.quorate("log", "alter", "older", "--retention-age", "7d")
+        check(b'"v":8' not in nodes.quorate("read", "_control", "--from", "start").stdout, "a record of version 8 came too early")
+        equal(revisions(), [], "the revisions before the confirmation")
+        confirm(nodes, daemons, 1)
+        wait_for(lambda: revisions() == ["1", "1"], 30, "both logs have revision 1")
+        nodes.quorate("log", "alter", "older", "--retention-age", "8d")
+        wait_for(lambda: int(revisions()[0]) > 1, 30, "a change raises the revision")
+
+
 def the_archive_passes_between_builds():
     """A cluster of 0.5.0 with an archive upgrades under load, goes back and upgrades again; all stages offload to one timeline, and can be restored"""
     released = released_build()
