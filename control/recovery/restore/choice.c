@@ -117,6 +117,8 @@ static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 		if (reading->backup > 0 && item->header.cluster != choice->cluster)
 			return QR_FOREIGN;
 		choice->cluster = item->header.cluster;
+		choice->origins[reading->backup] =
+			(struct tool_origin){item->header.node, .begun_ns = item->header.time_ns};
 		return QR_OK;
 	case STORE_BACKUP_GROUP:
 		begin_group(choice, reading, &item->group);
@@ -136,6 +138,9 @@ static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 	case STORE_BACKUP_END:
 		return weigh(choice, reading, &item->end);
 	case STORE_BACKUP_LAYOUT:
+		choice->origins[reading->backup].has_history = true;
+		choice->origins[reading->backup].history = item->layout.history;
+		return QR_OK;
 	case STORE_BACKUP_TRAILER:
 	default:
 		return QR_OK;

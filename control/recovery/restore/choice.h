@@ -26,7 +26,16 @@ struct tool_chosen {
 	uint64_t session; /* one of its producers' at its end; 0: there is room for another one */
 };
 
+/** Where a backup comes from. */
+struct tool_origin {
+	qr_node node;
+	uint64_t begun_ns;
+	bool has_history;
+	struct qr_history history;
+};
+
 struct tool_choice {
+	struct tool_origin origins[TOOL_DIRECTORIES_MAX]; /* of each backup */
 	uint64_t cluster;
 	qr_nodes nodes[TOOL_DIRECTORIES_MAX]; /* by backup: the nodes that its end items name */
 	uint32_t group_count;

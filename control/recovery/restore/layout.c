@@ -59,8 +59,6 @@ enum qr_error tool_layout_take(struct restore *restore, const struct store_backu
 	bool is_own = restore->options->survivor != NULL && layout->node == restore->options->node;
 	uint64_t rank = is_own ? UINT64_MAX : restore->begun_ns[restore->backup];
 
-	layout->sources[restore->backup].node = layout->node;
-	layout->sources[restore->backup].history = item->history;
 	if (item->mode != STORE_BACKUP_MODE_UNKNOWN) {
 		layout->has_mode = true;
 		layout->mode = (uint32_t)qr_later(layout->mode, item->mode);
@@ -77,28 +75,27 @@ enum qr_error tool_layout_take(struct restore *restore, const struct store_backu
 
 /* ---- histories ---- */
 
-/** True if backup `old` is of an earlier history than backup `new`. */
-static bool is_superseded(const struct restore *restore, uint32_t old, uint32_t new)
+static bool is_superseded(const struct tool_origin *old, const struct tool_origin *new)
 {
-	const struct qr_history *earlier = &restore->layout.sources[old].history;
-	const struct qr_history *later = &restore->layout.sources[new].history;
+	const struct qr_history *earlier = &old->history;
+	const struct qr_history *later = &new->history;
 
-	if (restore->layout.sources[new].node == 0)
+	if (!new->has_history)
 		return false;
-	if (restore->layout.sources[old].node == 0) /* Only its time tells. */
-		return later->origin != 0 && restore->begun_ns[old] < later->begun_ns;
+	if (!old->has_history) /* Only its time tells. */
+		return later->origin != 0 && old->begun_ns < later->begun_ns;
 	return !qr_history_fits(earlier, later) && earlier->begun_ns <= later->begun_ns;
 }
 
 enum qr_error tool_layout_check_sources(struct restore *restore)
 {
-	const struct tool_layout *layout = &restore->layout;
+	const struct tool_origin *origins = restore->choice.origins;
 
 	for (uint32_t pair = 0; pair < restore->backup_count * restore->backup_count; pair++) {
 		uint32_t old = pair / restore->backup_count;
 		uint32_t new = pair % restore->backup_count;
 
-		if (old == new || !is_superseded(restore, old, new))
+		if (old == new || !is_superseded(&origins[old], &origins[new]))
 			continue;
 		if (restore->options->survivor == NULL) {
 			return store_problem_set(&restore->problem, QR_FOREIGN,
@@ -111,8 +108,7 @@ enum qr_error tool_layout_check_sources(struct restore *restore)
 			&restore->problem, QR_FOREIGN,
 			"node %u has another history than node %u, which was recovered or founded "
 			"later, so their logs cannot be combined: leave node %u out of --survivors",
-			layout->sources[old].node, layout->sources[new].node,
-			layout->sources[old].node);
+			origins[old].node, origins[new].node, origins[old].node);
 	}
 	return QR_OK;
 }

@@ -11,10 +11,6 @@ struct restore;
 
 /** Zeroed memory stands for a source without layouts. */
 struct tool_layout {
-	struct {
-		qr_node node; /* 0: the backup has no layout */
-		struct qr_history history;
-	} sources[TOOL_DIRECTORIES_MAX]; /* of each backup */
 	bool has_roster;
 	struct store_roster roster;
 	struct archive_buffer sections; /* the file's text, and a zero byte; empty: unknown */
@@ -31,7 +27,7 @@ struct tool_layout {
 QR_MUST_USE enum qr_error tool_layout_take(struct restore *restore,
 					   const struct store_backup_layout *item,
 					   const uint8_t *bytes);
-/** Errors: QR_FOREIGN  the backups belong to different histories. */
+/** Needs the choice. Errors: QR_FOREIGN  the backups belong to different histories. */
 QR_MUST_USE enum qr_error tool_layout_check_sources(struct restore *restore);
 /** Errors: QR_CONFIG  a section has moved; QR_CONFLICT  one keeps less, without --incomplete. */
 QR_MUST_USE enum qr_error tool_layout_check_file(struct restore *restore);

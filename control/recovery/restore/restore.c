@@ -238,7 +238,7 @@ static enum qr_error take_all(struct restore *restore)
 		return store_problem_set(&restore->problem, QR_CONFIG, "%.120s has no group %u",
 					 restore->input.name, options->group);
 	}
-	return tool_layout_check_sources(restore);
+	return QR_OK;
 }
 
 /* ---- the ends of the logs ---- */
@@ -583,8 +583,9 @@ static bool choose(struct restore *restore)
 			      "comes from standard input into a file");
 		return false;
 	}
-	if (!chooses || tool_choice_make(options->operands, restore->backup_count, &options->keys,
-					 &restore->choice, &restore->problem) == QR_OK)
+	if (!chooses || (tool_choice_make(options->operands, restore->backup_count, &options->keys,
+					  &restore->choice, &restore->problem) == QR_OK &&
+			 tool_layout_check_sources(restore) == QR_OK))
 		return true;
 	tool_complain("%s", restore->problem.text);
 	return false;
