@@ -54,7 +54,7 @@ static bool vouch(const struct ctl_http_call *call, struct ctl_oauth_access *acc
 	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
 	bool exists = ctl_identity_find_subject(ctl_state_identity(state), access->subject) != NULL;
 
-	access->position = ctl_state_next(state);
+	access->position = ctl_identity_position(ctl_state_identity(state), ctl_state_next(state));
 	ctl_ledger_unlock(call->daemon->ledger);
 	if (!exists) {
 		ctl_http_problem(call->answer, 404, "no-such-subject",

@@ -403,7 +403,9 @@ static bool grant(const struct ctl_http_call *call, const json_t *logs,
 	const struct ctl_identity_who who = {caller.subject, caller.roles};
 	bool fits;
 
-	*ret_ticket = seal_ticket_for(caller.subject, ctl_state_next(state));
+	*ret_ticket =
+		seal_ticket_for(caller.subject, ctl_identity_position(ctl_state_identity(state),
+								      ctl_state_next(state)));
 	for (enum qr_traffic traffic = 0; traffic < QR_TRAFFIC_KINDS; traffic++)
 		ret_ticket->rates[traffic] = ctl_quota_in(state, &caller, traffic).rate;
 	fits = why == NULL && ctl_identity_grant(ctl_state_identity(state), &who, logs, ret_ticket);

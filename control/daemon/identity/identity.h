@@ -143,6 +143,12 @@ json_t *ctl_identity_losses(const struct ctl_identity *before, const struct ctl_
 /* ---- tokens ---- */
 
 /**
+ * Tokens, tickets and revocations are ordered by positions. A position is an offset of the control
+ * log plus a base that rises with each restore, because the offsets then repeat.
+ */
+uint64_t ctl_identity_position(const struct ctl_identity *identity, uint64_t offset);
+
+/**
  * A token whose signature and times were found good. Ours carry `issued` as a claim, so that no
  * clock decides whether they are older than a revocation, or than the user who has their name now.
  */
@@ -150,12 +156,12 @@ struct ctl_identity_token {
 	const char *subject;
 	const char *id;	    /* `jti`; or NULL */
 	const char *family; /* `fam` of ours; or NULL */
-	uint64_t issued;    /* ours: ctl_state_next of the state that vouched for it; else 0 */
+	uint64_t issued;    /* ours: the position of the state that vouched for it; else 0 */
 	uint64_t issued_ms; /* another issuer's: `iat`; 0: it has none */
 };
 
 /**
- * Whether it was revoked, or its user, client or family is no more. A state whose ctl_state_next is
+ * Whether it was revoked, or its user, client or family is no more. A state whose position is
  * below `issued` may not know them yet: let it catch up first.
  */
 bool ctl_identity_is_revoked(const struct ctl_identity *identity,

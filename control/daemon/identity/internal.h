@@ -13,6 +13,7 @@
 
 struct ctl_identity {
 	struct seal_policy policy;
+	uint64_t base;			      /* see ctl_identity_position */
 	json_t *things[CTL_IDENTITY_KINDS];   /* objects: by name */
 	json_t *built_in[CTL_IDENTITY_KINDS]; /* likewise, or NULL */
 };
@@ -22,7 +23,7 @@ struct deed {
 	struct ctl_identity *identity;
 	enum ctl_identity_kind kind;
 	const json_t *args;
-	uint64_t offset;
+	uint64_t offset; /* the record's position: see ctl_identity_position */
 	uint64_t at_ms;
 	uint64_t settled_ms; /* only what has expired by this time may be forgotten */
 	struct ctl_identity_outcome *outcome;

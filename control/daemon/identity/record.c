@@ -117,7 +117,7 @@ bool ctl_identity_apply(struct ctl_identity *identity, const struct ctl_identity
 	const struct deed deed = {.identity = identity,
 				  .kind = type->kind,
 				  .args = record->args,
-				  .offset = record->offset,
+				  .offset = ctl_identity_position(identity, record->offset),
 				  .at_ms = record->at_ms,
 				  .settled_ms = record->at_ms > record->ahead_ms
 							? record->at_ms - record->ahead_ms

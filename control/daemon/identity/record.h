@@ -17,7 +17,7 @@
  *	quota.alter		name*, append_rate, read_rate; it also creates and deletes
  *	security.mode		mode*: it only rises
  *	code.issue		code* (HASH), client*, subject*, redirect*, challenge*, scope,
- *				issued (ctl_state_next when the password was looked up)
+ *				issued (the position when the password was looked up)
  *	code.redeem		code*, client*, redirect*, challenge* (S256 of the verifier),
  *				family* (HASH: a new name), refresh* (HASH)
  *	family.refresh		family*, client*, refresh* (what was presented), next* (HASH)
@@ -67,6 +67,8 @@ const char *ctl_identity_about(const char *type);
 /** A record of one of these types. False: it was refused. */
 bool ctl_identity_apply(struct ctl_identity *identity, const struct ctl_identity_record *record,
 			struct ctl_identity_outcome *outcome);
+/** After a restore: void all tokens, tickets and logins, also those that the lost records issued. */
+void ctl_identity_revoke_lost(struct ctl_identity *identity, uint64_t offset, uint64_t at_ms);
 /**
  * Put "(hidden)" in the place of the secrets among the `args` of a whole record, as it stands in
  * the control log. Any other JSON stays as it is.

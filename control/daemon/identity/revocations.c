@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define BASE_MAX ((uint64_t)1 << 46) /* a ticket has 48 bits for a position */
 #define SKEW_MS 60000 /* a token is taken for 30 s after its end, by a clock that may be behind */
 
 static json_t *table_of(const struct ctl_identity *identity)
@@ -117,6 +118,22 @@ static void revoke_everything(const struct deed *deed)
 	(void)json_object_clear(table_of(deed->identity));
 	ctl_thing_put(deed, CTL_IDENTITY_REVOCATION, all);
 	ctl_revoke_tickets(deed, NULL);
+}
+
+uint64_t ctl_identity_position(const struct ctl_identity *identity, uint64_t offset)
+{
+	return identity->base + offset;
+}
+
+/* The base follows the clock, which outruns any log that averages under a record a millisecond. */
+void ctl_identity_revoke_lost(struct ctl_identity *identity, uint64_t offset, uint64_t at_ms)
+{
+	identity->base = qr_later(identity->base, qr_earlier(at_ms, BASE_MAX));
+	(void)json_object_clear(identity->things[CTL_IDENTITY_CODE]);
+	(void)json_object_clear(identity->things[CTL_IDENTITY_FAMILY]);
+	revoke_everything(&(struct deed){.identity = identity,
+					 .offset = ctl_identity_position(identity, offset),
+					 .at_ms = at_ms});
 }
 
 /* Only a full table is swept: one daemon whose clock is far ahead then rarely revives a token. */

@@ -34,6 +34,8 @@ json_t *ctl_identity_save(const struct ctl_identity *identity)
 	ctl_json_set(saved, "mode", json_string(seal_mode_name(policy->mode)));
 	ctl_json_set(saved, "floor", ctl_json_whole(policy->floor));
 	ctl_json_set(saved, "voided", voided);
+	if (identity->base != 0)
+		ctl_json_set(saved, "base", ctl_json_whole(identity->base));
 	return saved;
 }
 
@@ -64,9 +66,12 @@ struct ctl_identity *ctl_identity_restore(const json_t *saved)
 {
 	struct ctl_identity *identity = ctl_identity_create();
 	bool has_quotas = json_object_size(json_object_get(saved, "quotas")) != 0;
-	bool whole = json_object_size(saved) == CTL_IDENTITY_KINDS + 2u + has_quotas &&
-		     read_policy(saved, &identity->policy);
+	bool whole;
 
+	identity->base = ctl_json_number(saved, "base");
+	whole = json_object_size(saved) ==
+			CTL_IDENTITY_KINDS + 2u + has_quotas + (identity->base != 0) &&
+		read_policy(saved, &identity->policy);
 	for (enum ctl_identity_kind kind = 0; whole && kind < CTL_IDENTITY_KINDS; kind++) {
 		if (kind == CTL_IDENTITY_QUOTA && !has_quotas)
 			continue;
@@ -130,6 +135,7 @@ const char *ctl_identity_broken(const struct ctl_identity *identity, uint64_t ne
 	const char *broken = NULL;
 	uint64_t least = 0;
 
+	next = ctl_identity_position(identity, next);
 	if (policy->floor > next)
 		return "tickets were voided by records that were applied";
 	for (uint32_t i = 0; i < policy->count; i++) {

@@ -79,7 +79,7 @@ static void exchange(const struct ctl_oauth_request *request, const json_t *thin
 	ctl_json_set(args, "client", json_string(request->client));
 	if (signer != NULL &&
 	    ctl_oauth_submit(request->call, type, subject, json_incref(args), &result)) {
-		access.position = result.offset + 1;
+		access.position = ctl_oauth_position_of(request->call, result.offset + 1);
 		if (result.accepted) {
 			answer(request, signer, &access, refresh);
 		} else {

@@ -58,9 +58,18 @@ json_t *ctl_oauth_list(const struct ctl_http_call *call, enum ctl_identity_kind 
 	return all;
 }
 
+uint64_t ctl_oauth_position_of(const struct ctl_http_call *call, uint64_t offset)
+{
+	const struct ctl_state *state = ctl_ledger_lock(call->daemon->ledger);
+	uint64_t position = ctl_identity_position(ctl_state_identity(state), offset);
+
+	ctl_ledger_unlock(call->daemon->ledger);
+	return position;
+}
+
 uint64_t ctl_oauth_position(const struct ctl_http_call *call)
 {
-	return ctl_ledger_applied(call->daemon->ledger);
+	return ctl_oauth_position_of(call, ctl_ledger_applied(call->daemon->ledger));
 }
 
 bool ctl_oauth_submit(const struct ctl_http_call *call, const char *type, const char *by,

@@ -23,7 +23,8 @@ json_t *ctl_oauth_find(const struct ctl_http_call *call, enum ctl_identity_kind 
 		       const char *name);
 /** All of a kind, by name: a new reference. They are only to be read. */
 json_t *ctl_oauth_list(const struct ctl_http_call *call, enum ctl_identity_kind kind);
-/** ctl_state_next. Taken before a secret is checked, it is older than what voids that secret. */
+uint64_t ctl_oauth_position_of(const struct ctl_http_call *call, uint64_t offset);
+/** The state's. Taken before a secret is checked, it is older than what voids that secret. */
 uint64_t ctl_oauth_position(const struct ctl_http_call *call);
 
 /**

@@ -1,6 +1,6 @@
 /*
  * A restored control log describes its source. The first record of the new history voids what was
- * true only there: where the nodes were, and which operations ran. A trial copy also leaves the
+ * true only there: where the nodes were, which operations ran, and who was logged in. A trial copy also leaves the
  * archive to its source.
  */
 #include "control/daemon/state/archive.h"
@@ -30,14 +30,19 @@ void ctl_state_cluster_restore(struct request *request)
 	struct ctl_state *state = request->state;
 	char origin[sizeof(state->origin)] = "";
 	bool is_trial = false;
+	bool revokes = false;
 
 	if (!READ(request, CHARS, "origin", &origin) || !READ(request, FLAG, "trial", &is_trial) ||
-	    strcmp(origin, state->origin) == 0)
+	    !READ(request, FLAG, "revoke", &revokes) || strcmp(origin, state->origin) == 0)
 		return;
 	/* A cluster that replaces its source keeps the archive, even under another name. */
 	if (state->archive != NULL && !READ(request, CHARS, "cluster", &state->archive->cluster))
 		return;
 	memcpy(state->origin, origin, sizeof(origin));
+	if (revokes) {
+		ctl_identity_revoke_lost(state->identity, request->offset, request->at_ms);
+		state->is_extended = true;
+	}
 	if (is_trial)
 		ctl_state_archive_disable(request);
 	for (uint32_t i = 0; i < state->node_count; i++) {

@@ -412,11 +412,35 @@ static void a_restore_voids_addresses_and_operations_once(void **state)
 	assert_int_equal(ctl_state_find_node(records.state, 2)->host.port, 7100);
 }
 
+static void a_restore_voids_tokens_from_beyond_its_offset(void **state)
+{
+	struct ctl_identity_token token = {.subject = "user:ada", .issued = 500};
+
+	(void)state;
+	assert_true(records_apply(&records, "user.create", "'name':'ada'").accepted);
+	assert_false(
+		records_apply(&records, "cluster.restore", "'origin':'a1','revoke':true").accepted);
+	records.version = CTL_STATE_VERSION_REVISIONS;
+	assert_false(ctl_identity_is_revoked(ctl_state_identity(records.state), &token));
+	assert_true(
+		records_apply(&records, "cluster.restore", "'origin':'a1','revoke':true").accepted);
+	records_restart(&records);
+	assert_true(ctl_identity_is_revoked(ctl_state_identity(records.state), &token));
+	assert_true(ctl_identity_policy(ctl_state_identity(records.state))->floor > token.issued);
+
+	token.issued = ctl_identity_position(ctl_state_identity(records.state),
+					     ctl_state_next(records.state));
+	assert_false(ctl_identity_is_revoked(ctl_state_identity(records.state), &token));
+	assert_true(records_apply(&records, "subject.revoke", "'subject':'user:ada'").accepted);
+	assert_true(ctl_identity_is_revoked(ctl_state_identity(records.state), &token));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(advertised_addresses_last_until_they_are_withdrawn),
 		TEST(a_restore_voids_addresses_and_operations_once),
+		TEST(a_restore_voids_tokens_from_beyond_its_offset),
 		TEST(released_numbers_are_reused_in_turn),
 		TEST(only_a_later_holder_is_adopted),
 		TEST(a_node_comes_moves_and_leaves_for_good),
