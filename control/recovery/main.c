@@ -177,6 +177,8 @@ static const struct ctl_usage_item items[] = {
 	{"first-group", 0, "N", "with --log: the new group of partition 0", AT(first_group),
 	 read_first_group},
 	{"trial", 0, NULL, "restore a copy that never uses the archive", AT(trial), NULL},
+	{"segment", 0, "BYTES", "the configured size of a segment", AT(segment_bytes), read_number},
+	{"stride", 0, "BYTES", "the configured size of a stride", AT(stride_bytes), read_number},
 	{"yes", 'y', NULL, "confirm the deletion", AT(yes), NULL},
 	{"force", 0, NULL, "delete even if the timeline may be in use", AT(force), NULL},
 };
@@ -201,7 +203,7 @@ struct command {
 	int (*run)(const struct tool_options *options);
 	const char *operands; /* as the help shows them, a line for each form */
 	const char *options;  /* their names, each between two blanks */
-	const char *doc;      /* NULL if only the control daemon runs the command */
+	const char *doc;      /* NULL if only Quorate's programs run the command */
 };
 
 static const struct command commands[] = {
@@ -250,6 +252,7 @@ static const struct command commands[] = {
 	 "Example:\n  quorate archive retire URL --archive-key archive.key --timeline ID --yes"},
 	{"create-key", 1, 1, tool_create_key, "FILE", "",
 	 "Create a key file for --archive-key.\vExample:\n  quorate-log create-key archive.key"},
+	{"restore-control", 1, 2, .run = tool_restore_control},
 	{.name = "archive round", .run = tool_archive_round},
 	{.name = "archive check", .run = tool_archive_check},
 	{.name = "archive serve", .run = tool_archive_serve},

@@ -43,6 +43,8 @@ struct tool_options {
 	bool copy;	      /* restore: bring the offloaded records to the disks */
 	bool trial;	      /* restore: the cluster will not use the archive */
 	enum tool_cut cut;
+	uint64_t segment_bytes; /* restore-control: for a log without a backup */
+	uint64_t stride_bytes;
 	struct seal_keyring keys; /* from --archive-key; empty without it */
 
 	/* For reading an archive; NULL or 0: not given. */
@@ -68,6 +70,7 @@ int tool_diff(const struct tool_options *options);
 int tool_dump(const struct tool_options *options);
 int tool_backup(const struct tool_options *options);
 int tool_restore(const struct tool_options *options);
+int tool_restore_control(const struct tool_options *options);
 
 /** Load an archive key file. Returns false after printing the reason. */
 bool tool_keys_load(const char *path, struct seal_keyring *ret_ring);

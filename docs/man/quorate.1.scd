@@ -638,10 +638,11 @@ Many commands have these options:
 	The committed logs of a data directory, as a file: see *quorate-log*(1).
 
 *recover* _BACKUP..._ [*--dry-run*] [*--yes*]
-	Rebuild this machine's node from an archive, from backups, or from the survivors of a lost majority. Run the same command on each machine, and then start the services in any order. The node and its control daemon must be stopped. Their old files are moved aside, and nothing is deleted. The command prints what would be lost before it asks. If it is interrupted, repeat it; with --survivors, on all survivors. Nodes that were recovered from different data lock each other out, and 'quorate status' says so. The command finds a bucket's credentials as the control daemon does.
+	Rebuild this machine's node from an archive, from backups, or from the survivors of a lost majority. Run the same command on each machine, and then start the services in any order. With --control-log, replace only the control log: stop all nodes, and start them once the command has run on all machines. The node and its control daemon must be stopped. Their old files are moved aside, and nothing is deleted. The command prints what would be lost before it asks. If it is interrupted, repeat it; with --survivors, on all survivors. Nodes that were recovered from different data lock each other out, and 'quorate status' says so. The command finds a bucket's credentials as the control daemon does.
 	- *--archive*=_URL_: restore this archive
 	- *--archive-key*=_FILE_: the key of the archive, or of encrypted backups
 	- *--at*=_TIME_: the archive's state at this time; default: the newest
+	- *--control-log*: replace only the control log, by that of BACKUP or by an empty one
 	- *--cut*=_MODE_: whole, partial or none: what to do about torn transactions
 	- *--incomplete*: accept missing logs, and partitions that end early
 	- *--node*=_N_: the node to rebuild; default: the one with this machine's address

@@ -12,4 +12,7 @@
 /* The path of a copy, from run_dir and the node, for programs that may not enter that directory. */
 #define STORE_HISTORY_COPY "%s/history-%u"
 
+/* The origin that a replaced control log records. No history has it, because it is even. */
+#define STORE_ORIGIN_UNCLAIMED 2
+
 #endif

@@ -133,12 +133,13 @@ static bool decode(const struct io_copy *copy, struct store_nodes *nodes)
 
 /* ---- files ---- */
 
-enum qr_error store_nodes_load(struct store_directory *directory, struct store_nodes *ret_nodes,
-			       struct store_problem *ret_problem)
+/** @param get  io_copies_load, or io_copies_read. */
+static enum qr_error load(int folder, typeof(io_copies_load) get, struct store_nodes *ret_nodes,
+			  struct store_problem *ret_problem)
 {
 	uint8_t bytes[BYTES_MAX + 1];
 	struct io_copy copy = {.bytes = bytes};
-	enum qr_error error = io_copies_load(directory->fd, &files, &copy, ret_problem);
+	enum qr_error error = get(folder, &files, &copy, ret_problem);
 
 	if (error == QR_OK && !decode(&copy, ret_nodes)) {
 		error = store_problem_set(ret_problem, QR_CORRUPT, "%s is no list of nodes",
@@ -148,6 +149,18 @@ enum qr_error store_nodes_load(struct store_directory *directory, struct store_n
 		return QR_OK;
 	memset(ret_nodes, 0, sizeof(*ret_nodes));
 	return error == QR_NOT_FOUND ? QR_OK : error;
+}
+
+enum qr_error store_nodes_load(struct store_directory *directory, struct store_nodes *ret_nodes,
+			       struct store_problem *ret_problem)
+{
+	return load(directory->fd, io_copies_load, ret_nodes, ret_problem);
+}
+
+enum qr_error store_nodes_read(int folder, struct store_nodes *ret_nodes,
+			       struct store_problem *ret_problem)
+{
+	return load(folder, io_copies_read, ret_nodes, ret_problem);
 }
 
 enum qr_error store_nodes_save(struct store_directory *directory, struct store_nodes *nodes,

@@ -30,6 +30,9 @@ void store_nodes_set(struct store_nodes *nodes, const struct store_node *node);
 QR_MUST_USE enum qr_error store_nodes_load(struct store_directory *directory,
 					   struct store_nodes *ret_nodes,
 					   struct store_problem *ret_problem);
+/** The same without writing. */
+QR_MUST_USE enum qr_error store_nodes_read(int folder, struct store_nodes *ret_nodes,
+					   struct store_problem *ret_problem);
 /**
  * Durability: on stable media when this returns QR_OK. Errors: QR_NO_SPACE: the next start finds
  * the list that was; QR_IO: it may find either.

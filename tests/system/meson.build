@@ -208,6 +208,7 @@ cluster_tests = {
   'pause': {'timeout': 180},
   'provider_habits': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'recover': {'timeout': 420, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'recover_control': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'recover_layout': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'read_memory': {'timeout': 600, 'tools': ['kafka'], 'needs': [records_driver_exe, quorate_kafka_exe, quorate_controld_exe, quorate_log_exe]},
   'records': {'timeout': 300, 'needs': [records_driver_exe, keyed_exe, quorate_controld_exe]},
@@ -284,7 +285,7 @@ gate_tests = [
   'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
   'compaction_limits', 'counts', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
-  'partition', 'pause', 'recover', 'recover_layout', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
+  'partition', 'pause', 'recover', 'recover_control', 'recover_layout', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
   'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections', 'revisions',
 ]
 

@@ -142,6 +142,11 @@ void ctl_place_close(struct ctl_place *place)
 	free(place->aside);
 }
 
+bool ctl_place_has_identity(const struct ctl_place *place)
+{
+	return exists(place, IDENTITY);
+}
+
 /* ---- the work folder ---- */
 
 /** The number of the node's latest start, as the name of a file in this folder. */
@@ -222,14 +227,27 @@ static int is_work(const struct dirent *file)
 	return fnmatch("@(" FRESH "|start-*)", file->d_name, FNM_EXTMATCH) == 0;
 }
 
+/** Set `aside` to a path that is not in use, and return its last part. */
+static const char *name_aside(struct ctl_place *place)
+{
+	time_t now = time(NULL);
+	char name[64];
+	struct tm utc;
+
+	do { /* Another recovery may have ended in the same second. */
+		(void)strftime(name, sizeof(name), ASIDE "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
+		now++;
+	} while (exists(place, name));
+	free(place->aside);
+	place->aside = ctl_heap_print("%s/%s", place->data, name);
+	return strrchr(place->aside, '/') + 1;
+}
+
 /** What remains of the work folder holds the old files, which may include the operator's own. */
 static bool finish(struct ctl_place *place)
 {
 	struct dirent **files = NULL;
 	int count = scandirat(place->fd, CLEARED, &files, is_work, NULL);
-	time_t now = time(NULL);
-	char name[64];
-	struct tm utc;
 
 	(void)unlinkat(place->fd, BARRIER, AT_REMOVEDIR);
 	(void)unlinkat(place->fd, CLEARED "/" FRESH "/lock", 0);
@@ -243,20 +261,14 @@ static bool finish(struct ctl_place *place)
 	free(files);
 	if (unlinkat(place->fd, CLEARED, AT_REMOVEDIR) == 0)
 		return true;
-	do { /* Another recovery may have ended in the same second. */
-		(void)strftime(name, sizeof(name), ASIDE "%Y%m%dT%H%M%SZ", gmtime_r(&now, &utc));
-		now++;
-	} while (exists(place, name));
-	free(place->aside);
-	place->aside = ctl_heap_print("%s/%s", place->data, name);
-	return end_step(place, CLEARED, name);
+	return end_step(place, CLEARED, name_aside(place));
 }
 
 /** The daemon would rebuild its states anyway, but would show the old ones until then. */
-static void forget_states(const struct ctl_place *place)
+static void forget_states(const struct ctl_place *place, const char *old_files)
 {
 	char *folder = ctl_heap_print("%s-control", place->data);
-	char *aside = ctl_heap_print("%s/" READY "/" STATES, place->data);
+	char *aside = ctl_heap_print("%s/%s/" STATES, place->data, old_files);
 
 	if (rename(folder, aside) != 0) { /* It may lie on another file system. */
 		free(aside);
@@ -265,6 +277,18 @@ static void forget_states(const struct ctl_place *place)
 	}
 	free(aside);
 	free(folder);
+}
+
+bool ctl_place_hand_over(struct ctl_place *place)
+{
+	const char *name = name_aside(place);
+
+	if (mkdirat(place->fd, name, 0700) != 0)
+		return fail(place, name);
+	forget_states(place, name);
+	(void)flock(place->locks[0], LOCK_UN);
+	(void)flock(place->fd, LOCK_UN);
+	return true;
 }
 
 static bool raise_barrier(const struct ctl_place *place)
@@ -278,7 +302,7 @@ bool ctl_place_replace(struct ctl_place *place)
 	if (!give_away(place, WORK "/" FRESH) || !give_away(place, "lock") ||
 	    !end_step(place, WORK, READY) || !raise_barrier(place))
 		return false;
-	forget_states(place);
+	forget_states(place, READY);
 	return move_folder(place, READY, true) && end_step(place, READY, CLEARED) &&
 	       move_folder(place, CLEARED "/" FRESH, false) && finish(place);
 }

@@ -23,6 +23,8 @@ struct ctl_place {
  */
 bool ctl_place_open(struct ctl_place *place, const struct dp_node_config *node);
 void ctl_place_close(struct ctl_place *place);
+/** True if a node has opened the directory, or a restore has filled it. */
+bool ctl_place_has_identity(const struct ctl_place *place);
 /** Prepare `work`. With `continues`, it keeps an unfinished restore unless the node has run since. */
 bool ctl_place_begin(struct ctl_place *place, bool continues);
 /** Make `fresh` an empty directory whose node founds no log, as with --lost-data. */
@@ -35,5 +37,10 @@ void ctl_place_abandon(const struct ctl_place *place);
 char *ctl_place_find_own(const struct ctl_place *place, qr_node node);
 /** Move the old contents aside, and those of `fresh` in. */
 bool ctl_place_replace(struct ctl_place *place);
+/**
+ * For a recovery of the control log alone: create `aside`, move the daemon's states there, and
+ * leave the node's locks to quorate-log.
+ */
+bool ctl_place_hand_over(struct ctl_place *place);
 
 #endif

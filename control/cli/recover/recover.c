@@ -42,12 +42,14 @@ struct own_arguments {
 	bool is_incomplete;
 	bool is_trial;
 	bool accepts_damage;
+	bool is_control_log;
 };
 
 static const char doc[] =
 	"Rebuild this machine's node from an archive, from backups, or from the survivors of a "
 	"lost majority. Run the same command on each machine, and then start the services in any "
-	"order.\v"
+	"order. With --control-log, replace only the control log: stop all nodes, and start them "
+	"once the command has run on all machines.\v"
 	"The node and its control daemon must be stopped. Their old files are moved aside, and "
 	"nothing is deleted. The command prints what would be lost before it asks. If it is "
 	"interrupted, repeat it; with --survivors, on all survivors. Nodes that were recovered "
@@ -56,7 +58,8 @@ static const char doc[] =
 	"Examples:\n"
 	"  quorate recover --archive URL --archive-key archive.key --at '2027-01-31 12:00'\n"
 	"  quorate recover prod.backup --trial\n"
-	"  quorate recover --survivors 1,2";
+	"  quorate recover --survivors 1,2\n"
+	"  quorate recover --control-log prod.backup";
 
 struct recovery {
 	const struct ctl_arguments *arguments;
@@ -170,21 +173,32 @@ static bool restore(struct recovery *recovery)
 
 /* ---- a lost majority ---- */
 
+/** Ask the nodes for their status, except those in `skipped`, whose asks are done at once. */
+static bool ask_nodes(const struct recovery *recovery, qr_nodes skipped, struct dp_ask *asks,
+		      dp_take_fn take)
+{
+	const struct ctl_target *target = recovery->target;
+
+	for (uint32_t i = 0; i < target->node_count; i++) {
+		asks[i] = (struct dp_ask){target->nodes[i].ip,
+					  target->nodes[i].port,
+					  target->nodes[i].node,
+					  WIRE_STATUS,
+					  .first = WIRE_REPLICA_ROWS,
+					  .done = qr_nodes_has(skipped, target->nodes[i].node)};
+	}
+	ctl_history_follow(target->config, recovery->node->node);
+	ctl_access_init(target, 0);
+	return ctl_query(target->cluster, asks, target->node_count, PATIENCE_NS, take) == QR_OK;
+}
+
 /** A node that answers is not lost, and its cluster may be serving. */
 static bool are_others_silent(const struct recovery *recovery)
 {
 	const struct ctl_target *target = recovery->target;
 	struct dp_ask asks[CTL_TARGET_NODES_MAX];
 
-	for (uint32_t i = 0; i < target->node_count; i++) {
-		asks[i] = (struct dp_ask){
-			target->nodes[i].ip, target->nodes[i].port, target->nodes[i].node,
-			WIRE_STATUS,
-			.done = qr_nodes_has(recovery->choices->survivors, target->nodes[i].node)};
-	}
-	ctl_history_follow(target->config, recovery->node->node);
-	ctl_access_init(target, 0);
-	if (ctl_query(target->cluster, asks, target->node_count, PATIENCE_NS, NULL) != QR_OK)
+	if (!ask_nodes(recovery, recovery->choices->survivors, asks, NULL))
 		return false;
 	for (uint32_t i = 0; i < target->node_count; i++) {
 		if (asks[i].done && !qr_nodes_has(recovery->choices->survivors, asks[i].node)) {
@@ -331,7 +345,7 @@ static bool prepare(struct recovery *recovery)
 	return is_dry || ctl_place_declare_lost(&recovery->place);
 }
 
-static void print_next_steps(const struct recovery *recovery)
+static void print_next_steps(const struct recovery *recovery, const char *when)
 {
 	qr_node node = recovery->node->node;
 
@@ -342,9 +356,7 @@ static void print_next_steps(const struct recovery *recovery)
 		     node,
 		     recovery->choices->survivors != 0 && !is_survivor(recovery) ? "empty"
 										 : "recovered",
-		     is_survivor(recovery) ? "once the command has finished on all survivors"
-					   : "now or later",
-		     node, node);
+		     when, node, node);
 	if (recovery->choices->survivors != 0) {
 		(void)printf("Once three nodes run, add replicas again: quorate cluster rebalance "
 			     "--replicas 3\n");
@@ -365,7 +377,10 @@ static bool recover(struct recovery *recovery)
 			 place->data))) {
 		if (!ctl_place_replace(place))
 			return false;
-		print_next_steps(recovery);
+		print_next_steps(recovery,
+				 is_survivor(recovery)
+					 ? "once the command has finished on all survivors"
+					 : "now or later");
 		return true;
 	}
 	/* Only an unfinished restore of a source is worth keeping. */
@@ -374,6 +389,105 @@ static bool recover(struct recovery *recovery)
 	if (is_prepared && recovery->arguments->dry_run)
 		(void)printf("Dry run: node %u is unchanged.\n", recovery->node->node);
 	return is_prepared && recovery->arguments->dry_run;
+}
+
+/* ---- the control log alone ---- */
+
+/** Sets the ask's context if its node follows a leader of the control log, or is that leader. */
+static void take_control_row(struct dp_ask *ask, const struct dp_answer *answer)
+{
+	struct wire_rows rows = wire_rows_over(answer->status.rows);
+	struct wire_replica_row row;
+
+	ask->done = true;
+	if (wire_next_replica_row(&rows, &row) && row.status.group == 0 && row.status.leader != 0)
+		ask->context = ask;
+}
+
+/**
+ * With `voters`, the control log begins again with those. Without, this node's replica is emptied
+ * for its leader to fill.
+ */
+static bool run_control_tool(struct recovery *recovery, qr_nodes voters, bool only_checks)
+{
+	const struct dp_config *config = recovery->target->config;
+
+	begin_command(recovery, "restore-control");
+	add(recovery, "--node=%u", recovery->node->node);
+	add(recovery, "--segment=%llu", (unsigned long long)config->segment_bytes);
+	add(recovery, "--stride=%llu", (unsigned long long)config->stride_bytes);
+	add_option(recovery, "cluster", config->cluster);
+	add_option(recovery, "members", voters != 0 ? ctl_units_nodes(voters).text : NULL);
+	add_option(recovery, "archive-key", recovery->choices->key);
+	add_option(recovery, "output", only_checks ? NULL : recovery->place.aside);
+	add_flag(recovery, "check", only_checks);
+	add(recovery, "--");
+	add(recovery, "%s", recovery->place.data);
+	if (recovery->choices->directory_count != 0)
+		add(recovery, "%s", recovery->choices->directories[0]);
+	return run_command(recovery);
+}
+
+/** Print what the recovery would do. Returns false after printing why it is refused. */
+static bool plan_control_log(struct recovery *recovery, qr_nodes *ret_voters)
+{
+	const struct ctl_target *target = recovery->target;
+	struct dp_ask asks[CTL_TARGET_NODES_MAX];
+	qr_node witness = 0;
+
+	if (target->config->control_nodes == 0) {
+		ctl_complain("%s has no [control] nodes, so there is no control log",
+			     target->config->source);
+		return false;
+	}
+	if (!ctl_place_has_identity(&recovery->place)) {
+		ctl_complain("%s is empty: mount its disk, or recover the other nodes and then "
+			     "start this one, which they fill",
+			     recovery->place.data);
+		return false;
+	}
+	if (!ask_nodes(recovery, qr_nodes_of(recovery->node->node), asks, take_control_row))
+		return false;
+	for (uint32_t i = 0; i < target->node_count; i++)
+		witness = asks[i].context != NULL ? asks[i].node : witness;
+	*ret_voters = witness == 0 ? target->config->control_nodes : 0;
+	if (witness == 0) {
+		(void)printf("The control log's voters will be those of [control] nodes: %s.\n",
+			     ctl_units_nodes(*ret_voters).text);
+		return run_control_tool(recovery, *ret_voters, true);
+	}
+	if (recovery->choices->directory_count != 0) {
+		ctl_complain("the control log works on node %u: stop all nodes to replace it, or "
+			     "name no backup to let this node copy it",
+			     witness);
+		return false;
+	}
+	(void)printf("The control log works on node %u, so it stays. This node gives up its own "
+		     "replica, and copies that one.\n",
+		     witness);
+	return true;
+}
+
+static bool recover_control_log(struct recovery *recovery)
+{
+	qr_nodes voters;
+
+	if (!plan_control_log(recovery, &voters))
+		return false;
+	if (recovery->arguments->dry_run) {
+		(void)printf("Dry run: node %u is unchanged.\n", recovery->node->node);
+		return true;
+	}
+	if (!recovery->arguments->yes && !ctl_confirm_can()) {
+		ctl_complain("nothing was changed: accept this with --yes");
+		return false;
+	}
+	if (!(recovery->arguments->yes || ctl_confirm(NULL, "Replace the control log? [y/N] ")) ||
+	    !ctl_place_hand_over(&recovery->place) || !run_control_tool(recovery, voters, false))
+		return false;
+	print_next_steps(recovery,
+			 voters != 0 ? "once the command has run on all machines" : "now");
+	return true;
 }
 
 static const struct dp_node_config *choose_node(const struct dp_config *config, qr_node wanted)
@@ -415,7 +529,9 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	recovery.node = choose_node(target.config, arguments->node);
 	result = CTL_EXIT_USAGE;
 	if (recovery.node != NULL) {
-		bool is_done = ctl_place_open(&recovery.place, recovery.node) && recover(&recovery);
+		bool is_done = ctl_place_open(&recovery.place, recovery.node) &&
+			       (arguments->own->is_control_log ? recover_control_log(&recovery)
+							       : recover(&recovery));
 
 		ctl_place_close(&recovery.place);
 		result = is_done ? CTL_EXIT_OK : CTL_EXIT_FAILED;
@@ -452,8 +568,19 @@ static void check(void *context, const struct argp_state *state)
 	const struct own_arguments *choices = arguments->own;
 	bool has_source = choices->archive != NULL || arguments->own->directory_count != 0;
 
+	if (choices->is_control_log) {
+		if (choices->directory_count > 1 || choices->archive != NULL ||
+		    choices->survivors != 0 || choices->at_ns != 0 || choices->timeline != NULL ||
+		    choices->cut != NULL || choices->is_trial || choices->is_incomplete ||
+		    choices->accepts_damage)
+			ctl_usage_refuse(
+				state,
+				"--control-log takes at most one backup, and its --archive-key");
+		return;
+	}
 	if (has_source == (choices->survivors != 0))
-		ctl_usage_refuse(state, "name one source: --archive, backups or --survivors");
+		ctl_usage_refuse(
+			state, "name one source: --archive, backups, --survivors or --control-log");
 	if (!has_source && (choices->is_trial || choices->at_ns != 0))
 		ctl_usage_refuse(state, "--trial and --at do not go with --survivors");
 	if (has_source && choices->accepts_damage)
@@ -477,6 +604,9 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT_OWN(survivors), read_survivors},
 	{"up-to-damage", 0, NULL, "with --survivors: end a log before a damaged entry",
 	 CTL_AT_OWN(accepts_damage), NULL},
+	{"control-log", 0, NULL,
+	 "replace only the control log, by that of BACKUP or by an empty one",
+	 CTL_AT_OWN(is_control_log), NULL},
 	{"cut", 0, "MODE", "whole, partial or none: what to do about torn transactions",
 	 CTL_AT_OWN(cut), NULL},
 	{"node", 0, "N", "the node to rebuild; default: the one with this machine's address",

@@ -23,6 +23,7 @@
 #include "consensus/base/address.h"
 #include "dataplane/config/hosts.h"
 #include "dataplane/lines/lines.h"
+#include "storage/format/history.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -309,17 +310,22 @@ void ctl_announce_history(const struct ctl_daemon *daemon)
 {
 	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
 	uint64_t origin = ctl_history_origin();
-	bool is_recorded = ctl_state_origin(state) == origin;
+	uint64_t recorded = ctl_state_origin(state);
+	json_t *args;
 
 	ctl_ledger_unlock(daemon->ledger);
-	if (origin == 0 || is_recorded)
+	if (recorded == origin ||
+	    (origin == 0 && (recorded != STORE_ORIGIN_UNCLAIMED || !ctl_history_is_known())))
 		return;
-	(void)write_record(
-		daemon->ledger, daemon->node, "cluster.restore",
-		json_pack("{s:o, s:b, s:s*}", "origin",
-			  json_sprintf("%016llx", (unsigned long long)origin), "trial",
-			  ctl_history_has(QR_HISTORY_TRIAL), "cluster",
-			  ctl_history_has(QR_HISTORY_REPLACES) ? daemon->config->cluster : NULL));
+	args = json_pack("{s:o, s:b, s:s*}", "origin",
+			 json_sprintf("%016llx", (unsigned long long)origin), "trial",
+			 ctl_history_has(QR_HISTORY_TRIAL), "cluster",
+			 ctl_history_has(QR_HISTORY_REPLACES) ? daemon->config->cluster : NULL);
+	/* The version follows from the nodes' level, so the daemon needs a picture of them. */
+	ctl_watch_release(daemon->watch, ctl_watch_take(daemon->watch));
+	if (ctl_ledger_version(daemon->ledger) >= CTL_STATE_VERSION_REVISIONS)
+		ctl_json_set(args, "revoke", json_true());
+	(void)write_record(daemon->ledger, daemon->node, "cluster.restore", args);
 }
 
 /* The peer as the local node knows it: from its list of nodes, or else from the configuration. */

@@ -122,6 +122,8 @@ static void compare(struct ctl_diff *diff, struct store_roster_log wanted, qr_no
 
 	if (wanted.group == 0) { /* any node may have to take the control log over */
 		wanted.hosts = (wanted.hosts | leave) & ~removed;
+		if (listed != NULL) /* a recovery takes them from the file, which may be edited */
+			wanted.founders = listed->log.founders;
 	} else if (leave != 0) {
 		wanted.hosts |= leave & members_of(picture, wanted.group);
 		diff->leaving++;

@@ -17,7 +17,9 @@
 #include "consensus/base/crc.h"
 #include "control/recovery/restore/settle.h"
 #include "control/recovery/tool.h"
+#include "storage/format/history.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -142,30 +144,45 @@ static void print_nodes(char text[NODES_TEXT_BYTES], qr_nodes nodes, const char 
 	}
 }
 
-/** docs/formats/control.md, group.host */
-static enum qr_error append_hosts(const struct appending *appending, qr_nodes hosts, qr_group group,
-				  const struct store_chunk *like)
+/** Append one record as the next chunk of the session. */
+__attribute__((format(printf, 3, 4))) static enum qr_error
+append_record(const struct appending *appending, struct store_chunk *session, const char *format,
+	      ...)
 {
 	uint8_t payload[PAYLOAD_MAX] = {0};
 	uint8_t *body = payload + STORE_CHUNK_HEADER_BYTES;
-	struct store_chunk chunk = *like;
-	char nodes[NODES_TEXT_BYTES];
+	struct store_chunk chunk = *session;
+	va_list values;
 	uint32_t length;
 
-	print_nodes(nodes, hosts, ",");
-	length = (uint32_t)snprintf((char *)body + sizeof(length), PAYLOAD_MAX / 2,
-				    "{\"v\":1,\"type\":\"group.host\",\"id\":\"decree-%u-%llu\","
-				    "\"by\":\"quorate restore --members\",\"at_ms\":%llu,"
-				    "\"args\":{\"group\":%u,\"nodes\":[%s]}}",
-				    group, (unsigned long long)appending->last->index + 1,
-				    (unsigned long long)(appending->time_ns / QR_MS), group, nodes);
+	va_start(values, format);
+	length =
+		(uint32_t)vsnprintf((char *)body + sizeof(length), PAYLOAD_MAX / 2, format, values);
+	va_end(values);
+	QR_ASSERT(length < PAYLOAD_MAX / 2);
 	for (unsigned i = 0; i < sizeof(length); i++) /* little-endian */
 		body[i] = (uint8_t)(length >> 8 * i);
 	chunk.body_bytes = (uint32_t)sizeof(length) + length;
 	chunk.crc = qr_crc32c(0, body, chunk.body_bytes);
 	store_chunk_encode(payload, &chunk);
+	session->sequence++;
 	return append(appending, QR_ENTRY_DATA,
 		      (struct qr_span){payload, store_chunk_bytes(chunk.body_bytes)}, 1);
+}
+
+/** docs/formats/control.md, group.host */
+static enum qr_error append_hosts(const struct appending *appending, qr_nodes hosts, qr_group group,
+				  struct store_chunk *session)
+{
+	char nodes[NODES_TEXT_BYTES];
+
+	print_nodes(nodes, hosts, ",");
+	return append_record(appending, session,
+			     "{\"v\":1,\"type\":\"group.host\",\"id\":\"decree-%u-%llu\","
+			     "\"by\":\"quorate restore --members\",\"at_ms\":%llu,"
+			     "\"args\":{\"group\":%u,\"nodes\":[%s]}}",
+			     group, (unsigned long long)appending->last->index + 1,
+			     (unsigned long long)(appending->time_ns / QR_MS), group, nodes);
 }
 
 static enum qr_error append_records(const struct appending *appending,
@@ -184,13 +201,11 @@ static enum qr_error append_records(const struct appending *appending,
 			continue;
 		error = append_hosts(appending, tool_decree_voters(decree, chosen), chosen->group,
 				     &chunk);
-		chunk.sequence++;
 	}
 	for (size_t p = 0; p < decree->placed.size_bytes / sizeof(*placed) && error == QR_OK; p++) {
 		if (placed[p].hosts == 0)
 			continue;
 		error = append_hosts(appending, placed[p].hosts, placed[p].group, &chunk);
-		chunk.sequence++;
 	}
 	return error;
 }
@@ -205,6 +220,42 @@ enum qr_error tool_decree_write(const struct tool_decree *decree, struct tool_re
 
 	if (error == QR_OK && restored->group.group == CONTROL_GROUP)
 		error = append_records(&appending, decree);
+	return error;
+}
+
+/** A record of version 8 with one argument. */
+static enum qr_error append_control(const struct appending *appending, struct store_chunk *session,
+				    const char *type, const char *name, const char *value)
+{
+	return append_record(appending, session,
+			     "{\"v\":8,\"type\":\"%s\",\"id\":\"decree-%llu\","
+			     "\"by\":\"quorate recover --control-log\",\"at_ms\":%llu,"
+			     "\"args\":{\"%s\":\"%s\"}}",
+			     type, (unsigned long long)appending->last->index + 1,
+			     (unsigned long long)(appending->time_ns / QR_MS), name, value);
+}
+
+/* The daemons act on no state with this origin, but first record their own (announce.c). */
+enum qr_error tool_decree_write_control(const struct tool_control_decree *decree,
+					struct tool_restored *restored,
+					struct store_backup_end *end)
+{
+	const struct appending appending = {restored, end->time_ns, &end->last};
+	struct store_chunk session = {.count = 1, .time_ns = end->time_ns};
+	enum qr_error error =
+		tool_decree_write_voters(restored, decree->voters, end->time_ns, &end->last);
+	char origin[sizeof("0123456789abcdef")];
+
+	QR_ASSERT(restored->group.group == CONTROL_GROUP);
+	(void)snprintf(origin, sizeof(origin), "%016x", STORE_ORIGIN_UNCLAIMED);
+	if (error == QR_OK)
+		error = append_session(&appending, decree->session, &session.session);
+	if (error == QR_OK && decree->mode != SEAL_MODE_OFF) {
+		error = append_control(&appending, &session, "security.mode", "mode",
+				       seal_mode_name(decree->mode));
+	}
+	if (error == QR_OK)
+		error = append_control(&appending, &session, "cluster.restore", "origin", origin);
 	return error;
 }
 

@@ -5,6 +5,7 @@
 #ifndef CTL_RECOVERY_RESTORE_DECREE_H
 #define CTL_RECOVERY_RESTORE_DECREE_H
 
+#include "consensus/seal/policy.h"
 #include "control/recovery/restore/choice.h"
 #include "control/recovery/restore/restore.h"
 
@@ -35,6 +36,18 @@ qr_nodes tool_decree_voters(const struct tool_decree *decree, const struct tool_
 /** Write only the entry that names these voters. */
 QR_MUST_USE enum qr_error tool_decree_write_voters(struct tool_restored *restored, qr_nodes voters,
 						   uint64_t time_ns, struct store_prefix *last);
+
+/** What follows a control log that `quorate recover --control-log` puts in place. */
+struct tool_control_decree {
+	qr_nodes voters;
+	enum seal_mode mode; /* the nodes' */
+	uint64_t session;    /* as in struct tool_chosen */
+};
+
+/** Write its entries likewise. @param end  of the log; it moves. */
+QR_MUST_USE enum qr_error tool_decree_write_control(const struct tool_control_decree *decree,
+						    struct tool_restored *restored,
+						    struct store_backup_end *end);
 /** Write the entries `restored->added` likewise. */
 QR_MUST_USE enum qr_error tool_decree_write_added(struct tool_restored *restored, uint64_t time_ns,
 						  struct store_prefix *last);

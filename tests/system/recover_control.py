@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+"""`quorate recover --control-log`: the control log comes from a backup or begins empty, and the other logs stay as they are."""
+
+import contextlib
+import glob
+import os
+import pathlib
+import shutil
+import subprocess
+
+import tap  # first: it makes scripts/ importable
+import archiving
+import callers
+from cluster import wait_for
+from recover import append, halt, read, recover
+from tap import check, equal
+
+RECORDS = [str(number) for number in range(100)]
+
+
+def lose(site, *numbers):
+  for node in numbers:
+    shutil.rmtree(f"{site.nodes.data(node)}/group-00000000")
+
+
+def start(site, *numbers):
+  site.daemons.start(*numbers)
+  site.nodes.start(*numbers)
+  site.daemons.wait_ready(*numbers)
+
+
+def users(site):
+  return [user["name"] for user in site.local().get("/v1/users?fresh=1")["users"]]
+
+
+def is_admitted(site, token):
+  return site.api(token).ask("get", "/v1/whoami").status == 200
+
+
+def check_logs(site):
+  """The daemons know the later log and the raised retention by themselves."""
+  wait_for(lambda: site.nodes.quorate("status", check=False).returncode == 0, 60, "the cluster is healthy")
+  site.nodes.quorate("log", "alter", "late", "--retention-age", "30d")
+  equal(site.local().get("/v1/logs/orders?fresh=1")["retention_bytes"], 1 << 30, "the retention that was raised after the backup")
+  equal((read(site.nodes, "orders"), read(site.nodes, "late")), (RECORDS, ["late"]), "the records")
+
+
+@contextlib.contextmanager
+def production():
+  """Only a command has secured the cluster, and the backup is from before that."""
+  with archiving.running() as (nodes, daemons, archive):
+    site = callers.Site(nodes, daemons)
+    site.archive, site.backup = archive, f"{nodes.directory}/early.backup"
+    archive.enable()
+    nodes.quorate("log", "create", "orders", "--retention-bytes", "300K")
+    site.user("early", "reader")
+    nodes.quorate("log", "create", "growing", "--nodes", "1,2")
+    site.operation = site.change("post", "/v1/logs/growing/members", {"verb": "add", "nodes": [3], "kept_up_s": 600})["id"]
+    nodes.wait_converged("_control")
+    nodes.quorate("backup", nodes.data(1), "-o", site.backup)
+    yield site
+
+
+def test_backup(site):
+  """After a crash, one command on each machine brings back the backup's users, but neither its settings nor its security mode"""
+  nodes = site.nodes
+  nodes.quorate("auth", "enable", "--mode", "both")
+  nodes.quorate("auth", "enable", "--yes")
+  nodes.quorate("log", "alter", "orders", "--retention-bytes", "1G")
+  nodes.quorate("log", "create", "late")
+  for number in range(50):  # The tokens are then far ahead of the backup's offsets.
+    site.user(f"later{number}")
+  token = site.token("user:early")
+  append(nodes, "late", "late")
+  append(nodes, "orders", *(record.ljust(30000) for record in RECORDS))
+  timelines = glob.glob(f"{site.archive.directory}/*/*")
+  halt(nodes, site.daemons, 1)
+  check("works on node" in (said := recover(nodes, 1, "--control-log", site.backup, "--yes", status=1)), said)
+  halt(nodes, site.daemons, 2, 3)
+  lose(site, 2, 3)
+  files = sorted(os.listdir(nodes.data(1)))
+  for options, status in (("--dry-run",), 0), ((), 1):
+    said = recover(nodes, 1, "--control-log", site.backup, *options, status=status)
+    check("STILL HAS A CONTROL LOG" in said and "users, roles and clients after the backup" in said, said)
+  equal(sorted(os.listdir(nodes.data(1))), files, "the files after a dry run and a refusal")
+  recover(nodes, 1, "--control-log", "--yes")  # The repeat has other options.
+  for node in nodes.nodes:
+    recover(nodes, node, "--control-log", site.backup, "--yes")
+  nodes.start(1, 2)
+  site.daemons.start(3)  # Its node cannot tell it the mode.
+  wait_for(lambda: site.local(3).ask("get", "/v1/users/early").status == 200, 60, "daemon 3 has the state")
+  equal(site.api(node=3).ask("get", "/v1/logs").status, 401, "a request without credentials")
+  nodes.start(3)
+  site.daemons.start(1, 2)
+  site.daemons.wait_ready()
+  check_logs(site)
+  equal(users(site), ["early"], "the users")
+  equal(site.local().get(f"/v1/operations/{site.operation}")["state"], "failed", "the backup's operation")
+  check(not is_admitted(site, token), "a token of the lost log is valid")
+  check(is_admitted(site, token := site.token("user:early")), "a new token is refused")
+  site.change("delete", "/v1/users/early")
+  site.user("early")
+  check(not is_admitted(site, token), "a revocation misses a new token")
+  site.archive.wait_restorable()
+  check(len(glob.glob(f"{site.archive.directory}/*/*")) > len(timelines), "the archive continues the lost log's timeline")
+
+
+def test_no_backup(site):
+  """Without a backup the logs are known again, and a machine that has missed the command cannot bring the old log back"""
+  nodes = site.nodes
+  floor = int(site.administer(1, "policy get").split()[2])
+  halt(nodes, site.daemons, 1, 2, 3)
+  for node in (1, 2):
+    check("all users, roles and clients" in (said := recover(nodes, node, "--control-log", "--yes")), said)
+  start(site, 1, 2)
+  nodes.start(3)
+  wait_for(lambda: b"DIVERGED" in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, 60, "the status names node 3")
+  nodes.stop(3)
+  check("copies that one" in (said := recover(nodes, 3, "--control-log", "--yes")), said)
+  start(site, 3)
+  nodes.wait_voter(3, "_control")
+  site.archive.enable()
+  check_logs(site)
+  equal(users(site), [], "the users")
+  mode, later_floor = site.administer(1, "policy get").split()[1:3]
+  check(mode == "required" and int(later_floor) > floor + 1000, f"earlier tickets are valid: {mode} {later_floor}")
+
+
+def test_other_voters(site):
+  """The file chooses the voters, so the control log needs none of the backup's; a backup from before a restore is refused"""
+  nodes = site.nodes
+  halt(nodes, site.daemons, 1, 2, 3)
+  config = pathlib.Path(nodes.config)
+  config.write_text(config.read_text().replace("nodes = 1,2,3", "nodes = 3"))
+  for node in nodes.nodes:
+    recover(nodes, node, "--control-log", site.backup, "--yes")
+  start(site, 1, 2, 3)
+  equal(site.local().get("/v1/logs/_control/members?fresh=1")["partitions"][0]["voters"], [3], "the voters")
+  nodes.wait_healthy()
+  nodes.quorate("log", "delete", "growing", "--yes")
+  nodes.quorate("cluster", "rebalance", "--replicas", "3")
+  check_logs(site)
+  halt(nodes, site.daemons, 1, 2, 3)
+  recover(nodes, 1, "--survivors", "1", "--yes", "--incomplete")
+  check("before this one was restored" in (said := recover(nodes, 1, "--control-log", site.backup, "--yes", status=1)), said)
+  recover(nodes, 2, "--survivors", "1", "--yes")
+  check(b"required" in pathlib.Path(nodes.data(2), "policy").read_bytes(), "a lost machine forgets the security mode")
+
+
+if __name__ == "__main__":
+  tap.run([test_backup, test_no_backup, test_other_voters], production)
