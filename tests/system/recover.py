@@ -281,7 +281,7 @@ def test_losses_come_first():
     nodes.quorate("backup", nodes.data(1), "-o", file := f"{nodes.directory}/early.backup")
     nodes.stop()
     before = sorted(os.listdir(nodes.data(1)))
-    for options, loss in (((file,), "will be given out again"), (("--survivors", "1"), "what only 2 3 had"),
+    for options, loss in (((file,), "what was written after the backup"), (("--survivors", "1"), "what only 2 3 had"),
                           (("--survivors", "2"), "only it has are lost")):
       check(re.search(loss, said := recover(nodes, 1, *options, "--dry-run")), said)
       keyboard, terminal = os.openpty()
