@@ -462,7 +462,7 @@ static bool plan_control_log(struct recovery *recovery, qr_nodes *ret_voters)
 			     witness);
 		return false;
 	}
-	(void)printf("The control log works on node %u, so it stays. This node gives up its own "
+	(void)printf("The control log works on node %u, so it stays. This node abandons its own "
 		     "replica, and copies that one.\n",
 		     witness);
 	return true;
