@@ -330,7 +330,7 @@ def lost_data_is_not_new(nodes):
 
 
 def a_backup_has_it(nodes):
-    """A cluster that is made of a backup serves it again, once it was told of it"""
+    """A cluster that is made of a backup serves it again, without being told of it"""
     group = FIRST + 50
     paths = [os.path.join(nodes.directory, f"backup-{node}") for node in nodes.nodes]
     nodes.stop()
@@ -341,8 +341,7 @@ def a_backup_has_it(nodes):
         os.rename(nodes.data(node), nodes.data(node) + ".before")
         nodes.quorate_log("restore", *paths, nodes.data(node), "--node", str(node))
     nodes.start()
-    equal(listed(nodes, 1)[1], {}, "what node 1 lists before it is told")
-    tell(nodes, opening(group, "kept"))
+    equal(list(listed(nodes, 1)[1]), [group], "what node 1 lists")
     nodes.leader("kept")
     check(read(nodes, "kept") == LINES, "what was read after the restore is not what was appended")
 
