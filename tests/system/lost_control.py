@@ -14,6 +14,7 @@ import tap
 from cluster import wait_for, wait_for_data
 from controld import Daemons
 from dynamic import ask
+from keys import serves_strangers
 from tap import check, equal
 
 PATIENCE_S = 60
@@ -21,9 +22,9 @@ LINES = b"".join(b"line %d\n" % number for number in range(500))
 
 
 @contextlib.contextmanager
-def cluster(control="4", logs=()):
+def cluster(control="4", logs=(), **options):
     settings = {"control": {"nodes": control, "spare": "4"}}
-    with tap.small_cluster(nodes=4, logs=logs, settings=settings) as nodes:
+    with tap.small_cluster(nodes=4, logs=logs, settings=settings, **options) as nodes:
         nodes.start()
         nodes.leader("_control")
         with Daemons(nodes) as daemons:
@@ -188,6 +189,19 @@ def an_older_one_loses():
         wait_for(lambda: timelines() == {"0"}, PATIENCE_S, "the hold has ended")
 
 
+def the_mode_is_read_back():
+    """An older control log learns from the nodes that the cluster was secured since, and tells a node that does not know"""
+    with cluster(logs=("demo",), security="key") as (nodes, daemons):
+        older = f"{nodes.directory}/older"
+        nodes.stop(4)
+        shutil.copytree(nodes.data(4), older)
+        nodes.start(4)
+        nodes.wait_healthy()
+        nodes.quorate("auth", "enable", "--yes")
+        control_log_as(nodes, daemons, older)
+        wait_for_data(lambda: not serves_strangers(nodes, 4), PATIENCE_S, "node 4 requires credentials again")
+
+
 def a_node_lost_its_data():
     """A node whose disk was replaced has no say in old logs before they have filled it, and a say in new ones"""
     with cluster() as (nodes, daemons):
@@ -271,5 +285,5 @@ def a_node_was_replaced():
 
 
 if __name__ == "__main__":
-    tap.run([it_is_lost, it_is_restored, an_older_one_loses, a_node_lost_its_data, a_disk_is_not_mounted,
+    tap.run([it_is_lost, it_is_restored, an_older_one_loses, the_mode_is_read_back, a_node_lost_its_data, a_disk_is_not_mounted,
              peers_do_not_hide_an_empty_disk, a_node_was_replaced])

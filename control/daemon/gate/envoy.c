@@ -5,7 +5,7 @@
  * The node remembers its policy, and an earlier daemon may have told it more than this one has read
  * yet. So nothing is told before the control log has confirmed the state once: from then on the
  * state has all that anybody can have told. A control log that was lost begins with a lower mode,
- * and the node keeps its own. A crash loses nothing but denials that were taken and not written.
+ * so the node's mode is recorded there. A crash loses nothing but denials that were taken and not written.
  */
 #include "control/daemon/gate/internal.h"
 #include "control/daemon/gate/life.h"
@@ -70,6 +70,17 @@ static void hear_policy(struct envoy *envoy)
 	(void)pthread_mutex_unlock(&gate->lock);
 }
 
+/* Otherwise a node that joins, or has lost its disk, would be told the lower mode. */
+static void record_mode(const struct ctl_daemon *daemon, enum seal_mode mode)
+{
+	char *refusal = NULL;
+
+	(void)ctl_daemon_submit(daemon, "security.mode",
+				json_pack("{s:s}", "mode", seal_mode_name(mode)), PATIENCE,
+				&refusal);
+	free(refusal);
+}
+
 static void tell_policy(struct envoy *envoy)
 {
 	struct ctl_ledger *ledger = envoy->daemon->ledger;
@@ -86,8 +97,11 @@ static void tell_policy(struct envoy *envoy)
 	is_whole = health.confirmed != 0 && ctl_state_next(state) >= health.applied;
 	policy = *ctl_identity_policy(ctl_state_identity(state));
 	ctl_ledger_unlock(ledger);
-	if (policy.mode < envoy->told.mode)
+	if (policy.mode < envoy->told.mode) {
 		policy.mode = envoy->told.mode;
+		if (is_whole)
+			record_mode(envoy->daemon, policy.mode);
+	}
 	if (!is_whole || !envoy->is_known || dp_lines_is_same_policy(&policy, &envoy->told))
 		return;
 	command = ctl_heap_print("policy set %s", dp_lines_print_policy(&policy).text);
