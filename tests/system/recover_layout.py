@@ -15,6 +15,7 @@ from keys import serves_strangers
 from recover import append, halt, read, recover
 from tap import check, equal
 
+INCOMPLETE = 3  # the status of a backup that lacks other nodes' logs
 LOGS = ("demo:retention_bytes=64M", "other")
 
 
@@ -28,9 +29,10 @@ def running(control="1,2,3", **options):
     yield nodes
 
 
-def back_up(nodes, node, name):
+def back_up(nodes, node, name, status=0):
   file = f"{nodes.directory}/{name}.backup"
-  nodes.quorate("backup", nodes.data(node), "-o", file)
+  done = nodes.quorate("backup", nodes.data(node), "-o", file, check=False)
+  equal(done.returncode, status, f"the status after {done.stderr.decode()}")
   return file
 
 
@@ -54,7 +56,7 @@ def test_without_daemons():
     append(nodes, "elsewhere", "lost")
     nodes.wait_converged("orders")
     wait_for(lambda: b"elsewhere" in pathlib.Path(nodes.data(1), "roster").read_bytes(), 60, "node 1 knows all logs")
-    file = back_up(nodes, 1, "first")
+    file = back_up(nodes, 1, "first", INCOMPLETE)
     halt(nodes, nodes.daemons, 1, 2, 3)
     check("elsewhere/0: MISSING" in (said := recover(nodes, 1, file, "--yes", status=1)), said)
     swapped = edited(nodes, ("[log demo]", "[log first]"), ("[log other]", "[log demo]"))
@@ -87,7 +89,7 @@ def test_roster_ahead():
     folder = max(glob.glob(f"{nodes.data(1)}/group-*"))
     nodes.quorate("member", "replace", "orders", "1", "2")
     wait_for(lambda: not os.path.exists(folder), 60, "the move ends")
-    later = back_up(nodes, 1, "later")
+    later = back_up(nodes, 1, "later", INCOMPLETE)
     halt(nodes, nodes.daemons, 1, 2, 3)
     for node in nodes.nodes:
       recover(nodes, node, file, later, "--yes")
