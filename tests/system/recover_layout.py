@@ -36,6 +36,18 @@ def back_up(nodes, node, name, status=0):
   return file
 
 
+def back_up_without_layout(nodes):
+  """Without a confirmed level, node 1's backup is like those of 0.5.0."""
+  paths = glob.glob(f"{nodes.data(1)}/formats*")
+  for path in paths:
+    os.rename(path, f"{path}.aside")
+  file = back_up(nodes, 1, "old")
+  for path in paths:
+    os.rename(f"{path}.aside", path)
+  check(b"QRY1" not in pathlib.Path(file).read_bytes(), "the backup has a layout")
+  return file
+
+
 def edited(nodes, *pairs):
   """The options for a copy of the configuration in which each pair's first text has become its second."""
   text = pathlib.Path(nodes.config).read_text()
@@ -85,7 +97,7 @@ def test_roster_ahead():
   with running() as nodes:
     nodes.quorate("log", "create", "orders", "--nodes", "1")
     append(nodes, "orders", "kept")
-    file = back_up(nodes, 1, "early")
+    file = back_up_without_layout(nodes)
     folder = max(glob.glob(f"{nodes.data(1)}/group-*"))
     nodes.quorate("member", "replace", "orders", "1", "2")
     wait_for(lambda: not os.path.exists(folder), 60, "the move ends")
@@ -140,10 +152,7 @@ def test_mode():
   with running(control="1,2", nodes=2, security="key") as nodes:
     nodes.quorate("log", "create", "orders")
     append(nodes, "demo", "salary")
-    for name in ("formats", "formats-2"):  # Without a confirmed level, a backup is like those of 0.5.0.
-      os.remove(f"{nodes.data(1)}/{name}")
-    check(b"QRY1" not in pathlib.Path(old := back_up(nodes, 1, "old")).read_bytes(), "the backup has a layout")
-    restore_and_start(nodes, old)
+    restore_and_start(nodes, back_up_without_layout(nodes))
     check(not serves_strangers(nodes, 1), "a stranger reads before the mode is known")
     for node in nodes.nodes:  # The first node must stay in touch with the second, which still requires the key.
       nodes.daemons.start(node)
