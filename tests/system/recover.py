@@ -267,6 +267,7 @@ def test_survivors_repeat():
     nodes.stop()
     for _ in range(2):
       recover_together(nodes, {1: words, 2: words})
+    check("MISSING" not in (said := recover(nodes, 1, "--survivors", "1", "--dry-run")), f"node 1 drops what it has of node 2: {said}")
     nodes.start(1, 2)
     append(nodes, "demo", "recovered")
     equal((read(nodes, "demo"), read(nodes, "solo")), (["early", "recovered"], ["early", "late"]), "the logs")

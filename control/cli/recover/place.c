@@ -368,25 +368,38 @@ static int is_aside(const struct dirent *file)
 	return strncmp(file->d_name, ASIDE, strlen(ASIDE)) == 0;
 }
 
-char *ctl_place_find_own(const struct ctl_place *place, qr_node node)
+/** The nodes whose backups an exchange has left in the folder. */
+static qr_nodes find_exchanged(const char *folder)
+{
+	qr_nodes nodes = 0;
+
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		char name[sizeof("survivor-255")];
+
+		(void)snprintf(name, sizeof(name), "survivor-%u", node);
+		nodes |= has(folder, name) ? qr_nodes_of(node) : 0;
+	}
+	return nodes;
+}
+
+char *ctl_place_find_own(const struct ctl_place *place, qr_nodes survivors)
 {
 	struct dirent **files = NULL;
 	int count = scandirat(place->fd, ".", &files, is_aside, alphasort);
-	char *backup = ctl_heap_print("survivor-%u", node);
 	char *own = ctl_heap_print("%s", place->data);
 	bool goes_back = true;
 
 	while (count-- > 0) { /* the newest first */
 		char *aside = ctl_heap_print("%s/%s", place->data, files[count]->d_name);
+		qr_nodes exchanged = find_exchanged(aside);
 
 		goes_back = goes_back && has(own, "restored") && !has(own, STARTS) &&
-			    has(aside, backup) && has(aside, IDENTITY);
+			    exchanged != 0 && (exchanged & ~survivors) == 0 && has(aside, IDENTITY);
 		free(goes_back ? own : aside);
 		own = goes_back ? aside : own;
 		free(files[count]);
 	}
 	free(files);
-	free(backup);
 	return own;
 }
 

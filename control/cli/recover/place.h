@@ -32,9 +32,9 @@ bool ctl_place_declare_lost(const struct ctl_place *place);
 void ctl_place_abandon(const struct ctl_place *place);
 /**
  * The directory that has a survivor's own records; to free(). If the node has not run since an
- * earlier exchange, that is the folder of its old files.
+ * earlier exchange, and all who took part in that still survive, it is the folder of the old files.
  */
-char *ctl_place_find_own(const struct ctl_place *place, qr_node node);
+char *ctl_place_find_own(const struct ctl_place *place, qr_nodes survivors);
 /** Move the old contents aside, and those of `fresh` in. */
 bool ctl_place_replace(struct ctl_place *place);
 /**

@@ -243,7 +243,7 @@ static char *print_shared_options(const struct recovery *recovery)
 /** Even a dry run restores, because only that shows what each log loses. */
 static bool restore_survivors(struct recovery *recovery)
 {
-	char *own = ctl_place_find_own(&recovery->place, recovery->node->node);
+	char *own = ctl_place_find_own(&recovery->place, recovery->choices->survivors);
 	char *options = print_shared_options(recovery);
 	struct ctl_exchange exchange = {recovery->target->config, recovery->node->node,
 					recovery->choices->survivors, recovery->place.work,
