@@ -5,6 +5,7 @@ Each seed is one test. A seed fixes the operator's choices, but not the timing o
 """
 
 import argparse
+import contextlib
 import multiprocessing.connection
 import random
 import resource
@@ -23,7 +24,7 @@ from drill_model import Violation
 from drill_operator import Operator
 from drill_site import Site
 
-OUTPUT_LINES = 30
+OUTPUT_LINES = 50
 
 
 class Transcript:
@@ -79,9 +80,11 @@ def play(seed, transcript, patience_s):
         step(operator, transcript, seed, choices)
       operator.check_retention()
     except Exception:
+      site.run("status", "--timeout", 2)
       for node in site.members():
         for name, read in (("node", site.nodes.output), ("daemon", site.daemons.output)):
-          transcript.say(f"{name} {node} has printed:", "\n".join(read(node).splitlines()[-tap.OUTPUT_LINES:]))
+          with contextlib.suppress(OSError):
+            transcript.say(f"{name} {node} has printed:", "\n".join(read(node).splitlines()[-tap.OUTPUT_LINES:]))
       raise
 
 

@@ -6,7 +6,6 @@ import os
 import shutil
 import subprocess
 
-import drill_earlier as earlier
 import drill_moves as moves
 from drill_model import named_time_s, require
 from drill_operator import Operator
@@ -191,9 +190,7 @@ def continue_with(operator, survivors, rehearsal):
   operator.model.deleted.clear()
   if operator.chance(0.4):
     interrupt_survivor(operator, survivors, words)
-  for answer in operator.site.run_together(on_each(survivors, *words, "--yes")):
-    require(answer.code == 0 or earlier.is_recovered(answer), 4, f"a survivor is refused: {answer.text[-400:]}")
-  earlier.replace_missing_logs(operator, survivors, rehearsal.warning)
+  require_done(operator.insist_together(on_each(survivors, *words, "--yes"), ()))
   operator.site.start(survivors)
   operator.wait_daemons()
   return words
@@ -265,13 +262,14 @@ def lose_control_log(operator):
       moves.back_up(operator)
     moves.alter(operator)
     change_logs(operator)
-    files = operator.backups[-1].words
-  site.stop(site.members(), is_crash=not earlier.IS_TESTED and operator.chance(0.3))
+    files = operator.backups[-1].words[:1]
+  site.stop(site.members(), is_crash=operator.chance(0.3))
   for node in site.members():
     site.erase(node, "group-00000000")
-  if not earlier.recover_control_log(operator, files):
-    rehearsal = require_done(rehearse(operator, site.members(), "--control-log", *files))
-    require_done(operator.insist_together(on_each(site.members(), "--control-log", *files, *rehearsal.options)))
+  rehearsal = rehearse(operator, site.members(), "--control-log", *files)
+  if not rehearsal.is_done and "or none" in rehearsal.warning:
+    rehearsal, files = rehearse(operator, site.members(), "--control-log"), ()
+  require_done(operator.insist_together(on_each(site.members(), "--control-log", *files, *require_done(rehearsal).options)))
   start_in_any_order(operator, site.members())
   operator.model.deleted.clear()
   if operator.has_archive:

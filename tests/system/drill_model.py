@@ -11,9 +11,8 @@ RULES = {
   4: "following the advice ends the problem in bounded time",
 }
 HEADER_BYTES = 600  # At most what retention counts besides a value: headers, and the entries of its session and of elections.
-WHOLE_LOSS = re.compile(r"MISSING|NO ENTRY OF IT IS LEFT")
-PEERS_LOSS = re.compile(r"what only .* had is lost")
-END_LOSS = re.compile(r"LEFT OUT|INCOMPLETE|may be missing|may lose|would (lose|abandon)")
+PEERS_LOSS = re.compile(r"MISSING|ITS RECORDS ARE LOST|what only .* had is lost")
+END_LOSS = re.compile(r"INCOMPLETE|may be missing")
 
 
 class Violation(Exception):
@@ -116,16 +115,19 @@ class Model:
     """Excuse what a text says is lost, which the operator has read before confirming. A line counts only for the log that it names."""
     for line in warning.splitlines():
       for name, log in self.logs.items():
-        if not (named := re.search(rf"(?<![\w/.-]){re.escape(name)}(?:/(\d+)| +(\d+) |[':,])", line)):
+        if not (named := re.search(rf"(?<![\w/.-]){re.escape(name)}(?:/(\d+)|[':,])", line)):
           continue
-        partitions = [int(number) for number in named.groups() if number] or range(log.partitions)
-        if WHOLE_LOSS.search(line):
-          log.may_be_gone = True
-          log.excuse(lambda record: record.partition in partitions and not record.holders & set(survivors))
-        elif PEERS_LOSS.search(line):
+        partitions = [int(named[1])] if named[1] else range(log.partitions)
+        if PEERS_LOSS.search(line):
           log.excuse(lambda record: record.partition in partitions and not record.holders & set(survivors))
         elif END_LOSS.search(line):
           log.excuse(lambda record: record.partition in partitions)
+
+  def accept_abandoned_ends(self, table):
+    """Excuse the offsets in the table of `quorate log continue --dry-run`."""
+    for name, partition, first in re.findall(r"^(\S+) +(\d+) .* (\d+)$", table, re.M):
+      if name in self.logs:
+        self.logs[name].excuse(lambda record: record.partition == int(partition) and (record.offset is None or record.offset >= int(first)))
 
 
 def named_time_s(warning):

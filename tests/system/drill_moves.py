@@ -7,7 +7,6 @@ import re
 import time
 
 import tap
-import drill_earlier as earlier
 from drill_model import Log, require
 
 NAMES = ("orders", "users", "clicks")
@@ -240,7 +239,7 @@ def edit_file(operator):
     log.retention_bytes = site.file[f"log {name}"]["retention_bytes"] = operator.random.choice([size for size in RETENTIONS if size != log.retention_bytes])
     log.expire(time.time())
   else:
-    site.file[f"log {name}"].update(earlier.rename_keys(name))
+    site.file[f"log {name}"]["renamed_from"] = name
     site.file = {f"log new{name}" if section == f"log {name}" else section: pairs for section, pairs in site.file.items()}
     model.logs[f"new{name}"] = model.logs.pop(name)
   site.save()
@@ -349,7 +348,7 @@ def join(operator):
     return False
   site.add_disk(node)
   invitation = operator.achieve("node", "invite").answers[0].out.split()
-  words = (*invitation[1:], "--host", site.nodes.host(node), "--data", site.nodes.data(node))
+  words = (*invitation[1:], "--host", site.nodes.host(node), "--data", site.nodes.data(node), "--set", f"dataplane.run_dir={site.path('run')}")
   if operator.chance(0.3):
     operator.interrupt(*words)
   joined = operator.achieve(*words).answers[0].text

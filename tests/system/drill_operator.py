@@ -132,7 +132,7 @@ class Operator:
     elif found := ADVISED_COMMANDS.search(problem):
       words = found[1].split()
       if words[:2] == ["log", "continue"]:
-        self.model.accept_named_losses(site.run(*words, "--dry-run").text)
+        self.model.accept_abandoned_ends(site.run(*words, "--dry-run").out)
       self.insist(*words)
 
   def wait_healthy(self):
@@ -192,10 +192,9 @@ class Operator:
     """Judge the records of a cluster that cannot be healthy yet, because machines are missing."""
     for name, log in self.model.logs.items():
       answer, read = self.read(name)
-      require(answer.code == 0 or log.may_be_gone, 1, f"log '{name}' cannot be read: {answer.text[-400:]}")
-      if answer.code == 0:
-        log.expire(time.time())
-        log.judge(name, read)
+      require(answer.code == 0, 1, f"log '{name}' cannot be read: {answer.text[-400:]}")
+      log.expire(time.time())
+      log.judge(name, read)
     self.model.note_holders(self.site.status())
 
   def wait_daemons(self):
