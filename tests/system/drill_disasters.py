@@ -58,7 +58,7 @@ def go_back(operator, source, warning):
 
 
 def try_wrong_file(operator, source):
-  """Recover with a spoiled file, or with an old one that keeps less. Returns True if every machine accepts that, and starts."""
+  """Recover with a spoiled file, or with an old one that keeps less. If every machine accepts that and starts, nothing may be lost."""
   site = operator.site
   if operator.chance(0.5):
     moves.spoil_file(operator)
@@ -84,7 +84,6 @@ def interrupt_recovery(operator, source):
   if operator.chance(0.3):
     site.start_nodes([node])
     site.stop([node], is_crash=True)
-  return first
 
 
 def recover_from(operator, source):
@@ -99,12 +98,9 @@ def recover_from(operator, source):
   go_back(operator, source, rehearsal.warning)
   if operator.chance(0.2) and not source.is_previous_release:
     try_wrong_file(operator, source)
-  first = interrupt_recovery(operator, source) if operator.chance(0.4) else source
-  outcome = operator.insist_together(on_each(site.members(), *source.words, *rehearsal.options))
-  if not outcome.is_done and first is not source:  # The command may insist that the interrupted one is completed first.
-    require_done(operator.insist_together(on_each(site.members(), *first.words)))
-    outcome = operator.insist_together(on_each(site.members(), *source.words, *rehearsal.options))
-  require_done(outcome)
+  if operator.chance(0.4):
+    interrupt_recovery(operator, source)
+  require_done(operator.insist_together(on_each(site.members(), *source.words, *rehearsal.options)))
   start_in_any_order(operator, site.members())
 
 
@@ -119,7 +115,10 @@ def recover_backup(operator):
 def recover_cold_backups(operator):
   """crash, back up the stopped nodes, and recover from those files"""
   site = operator.site
-  operator.crash_after_append() if operator.chance(0.8) else site.stop(site.members())
+  if operator.chance(0.8):
+    operator.crash_after_append()
+  else:
+    site.stop(site.members())
   files, _ = moves.back_up_nodes(operator, site.members())
   files = [file for file in files if os.path.exists(site.path(file))]
   require(len(files) == len(site.members()), 4, "a stopped node cannot be backed up")

@@ -127,18 +127,16 @@ def delete(operator):
     is_deleted = True
   else:
     is_deleted = operator.achieve("log", "delete", name).is_done
-  if not is_deleted:
-    log.may_be_gone = True  # A log that remains must be whole.
+  if is_deleted:
+    log.expire(time.time())
+    operator.model.deleted[name] = operator.model.logs.pop(name)
+  else:
+    log.may_be_gone = True  # The deletion was confirmed, but a log that remains must be whole.
     operator.model.deleted.pop(name, None)
-    return None
-  log.expire(time.time())
-  operator.model.deleted[name] = operator.model.logs.pop(name)
 
 
-def check_restored(operator, name, log, outcome, began_s):
+def check_restored(operator, name, log, began_s):
   """The log must have all its records, including those that had outlived their retention before the restore began."""
-  if "--no-retention" in outcome.options:
-    log.retention_bytes = log.retention_age_s = 0
   if operator.retention(name).get("retention_age_ms") == 0:
     log.retention_age_s = 0
   aged = [record for record in log.records if 0 < log.retention_age_s <= began_s - record.acked_s]
@@ -168,7 +166,8 @@ def restore_log(operator):
   if log.retention_age_s and log.records:
     operator.site.wait(lambda: time.time() > log.records[-1].acked_s + log.retention_age_s, "the records outlive their retention")
   began_s = time.time()
-  check_restored(operator, name, log, operator.achieve("log", "restore", name), began_s)
+  operator.achieve("log", "restore", name)
+  check_restored(operator, name, log, began_s)
 
 
 def restore_copy(operator):
@@ -179,8 +178,8 @@ def restore_copy(operator):
     return False
   mark = operator.random.choice(marks)
   name, began_s = pick(operator, mark.model.logs), time.time()
-  outcome = operator.achieve("log", "restore", name, "--at", mark.words[-3], "--as", "copy")
-  check_restored(operator, "copy", copy.deepcopy(mark.model.logs[name]), outcome, began_s)
+  operator.achieve("log", "restore", name, "--at", mark.words[-3], "--as", "copy")
+  check_restored(operator, "copy", copy.deepcopy(mark.model.logs[name]), began_s)
 
 
 # ---- backups and the archive ----

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from drill_model import Model, Record, Violation, member_replicas, require
 
-CONFIRMATIONS = ("--incomplete", "--no-retention", "--yes")
+CONFIRMATIONS = ("--incomplete", "--yes")
 ADVISED_COMMANDS = re.compile(r"'quorate ((?:log (?:continue|delete|create)|cluster rebalance|node resume|operation cancel)[^']*)'")
 RECORD_BYTES = 2000
 ADVICE_AFTER_S = 1  # A problem that ends by itself before this gets no treatment.
