@@ -262,6 +262,14 @@ def revocations():
     daemons.start()
     wait_for(lambda: not file.exists(), 60, "the daemon has read the file again")
     equal(names("user"), {"stays", "left"}, "the users")
+    archive.wait_restorable(time.time())  # the new timeline has begun
+    moment = archive.wait_restorable()
+    nodes.quorate("user", "delete", "left", "--yes")
+    archive.wait_restorable()
+    rebuild(nodes, daemons, *source(archive, moment))
+    daemons.start()
+    wait_for(lambda: not file.exists(), 60, "the daemon has repeated the deletion")
+    equal(names("user"), {"stays"}, "the users after a second restore")
 
 
 tap.run([before_mistakes, revocations, one_log, nothing_silent])

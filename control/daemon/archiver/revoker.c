@@ -16,7 +16,7 @@
 
 #define PATIENCE_NS (2 * QR_SECOND)
 
-/** @param end  the restored control log's end. */
+/** @param end  the restored control log's end, as an offset. */
 static bool is_due(const struct ctl_daemon *daemon, const json_t *record, uint64_t end)
 {
 	static const char *const deletions[CTL_IDENTITY_KINDS] = {
@@ -32,7 +32,8 @@ static bool is_due(const struct ctl_daemon *daemon, const json_t *record, uint64
 		if (deletions[kind] != NULL && strcmp(type, deletions[kind]) == 0) {
 			const json_t *thing = ctl_identity_find(identity, kind, name);
 
-			due = thing != NULL && ctl_json_number(thing, "created") < end;
+			due = thing != NULL && ctl_json_number(thing, "created") <
+						       ctl_identity_position(identity, end);
 		}
 	}
 	ctl_ledger_unlock(daemon->ledger);
