@@ -125,6 +125,8 @@ static void only_records_that_free_space_are_urgent(void **state)
 		{"log.alter", "{\"name\":\"_control\",\"retention_bytes\":5000}", false},
 		{"log.seed", "{\"name\":\"configured\"}", true},
 		{"log.seed", "{\"name\":\"kept\"}", false},
+		{"log.adopt", "{\"name\":\"kept\",\"from\":1}", true},
+		{"log.revise", "{\"group\":65537,\"revision\":2}", true},
 		{"log.create", "{\"name\":\"new\"}", false},
 		{"role.delete", "{\"name\":\"kept\"}", false},
 		{"balance", "{\"on\":true}", false},
