@@ -5,7 +5,8 @@
  * The node remembers its policy, and an earlier daemon may have told it more than this one has read
  * yet. So nothing is told before the control log has confirmed the state once: from then on the
  * state has all that anybody can have told. A control log that was lost begins with a lower mode,
- * so the node's mode is recorded there. A crash loses nothing but denials that were taken and not written.
+ * so the node's mode is recorded there. A crash loses nothing but denials that were taken and
+ * not written.
  */
 #include "control/daemon/gate/internal.h"
 #include "control/daemon/gate/life.h"
@@ -73,12 +74,8 @@ static void hear_policy(struct envoy *envoy)
 /* Otherwise a node that joins, or has lost its disk, would be told the lower mode. */
 static void record_mode(const struct ctl_daemon *daemon, enum seal_mode mode)
 {
-	char *refusal = NULL;
-
 	(void)ctl_daemon_submit(daemon, "security.mode",
-				json_pack("{s:s}", "mode", seal_mode_name(mode)), PATIENCE,
-				&refusal);
-	free(refusal);
+				json_pack("{s:s}", "mode", seal_mode_name(mode)), PATIENCE, NULL);
 }
 
 static void tell_policy(struct envoy *envoy)

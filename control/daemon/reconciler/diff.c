@@ -4,7 +4,8 @@
  * The state can be wrong: a control log that was restored as it was earlier, or begun anew, knows
  * neither who hosts a log by now nor all logs. So nothing goes because the state does not have it.
  * A log is closed if it was deleted, and a replica is given up if the log's leader does not have it
- * as a member. Settings change only for a higher revision. What else there is stays, and is read back (missing.c).
+ * as a member. Settings change only for a higher revision. What else there is stays, and is read
+ * back (missing.c).
  */
 #include "control/daemon/reconciler/diff.h"
 #include "control/shared/base/heap.h"

@@ -5,7 +5,8 @@
  * the node's partitions again only when `log version` has changed.
  *
  * The reconciler acts only on a state that has all committed records, and has skipped none of a
- * later version. It first reads back what the node has newer (read_back.h), and even then removes nothing on the state's word alone: see diff.c.
+ * later version. It first reads back what the node has newer (read_back.h), and even then removes
+ * nothing on the state's word alone: see diff.c.
  */
 #ifndef CTL_RECONCILER_RECONCILER_H
 #define CTL_RECONCILER_RECONCILER_H
