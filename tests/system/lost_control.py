@@ -265,6 +265,18 @@ def peers_do_not_hide_an_empty_disk():
         check(refused.returncode != 0, "a log that was lost takes records")
 
 
+def one_node_deletes_no_log():
+    """A partition that an operator has closed on one node stays on the others"""
+    with cluster() as (nodes, daemons):
+        group = make_log(daemons, "orders", [1, 2, 3])
+        nodes.quorate("append", "orders", input=LINES)
+        ask(nodes, 3, f"log close {group}")
+        wait_for(lambda: b"[!]logs unknown" in daemons.api(3).send("get", "/readyz?verbose=1").body, PATIENCE_S, "the daemon reports it")
+        check(read(nodes, "orders") == LINES, "what was read is not what was appended")
+        nodes.quorate("log", "delete", "orders", "--yes")
+        wait_for(lambda: daemons.api(3).send("get", "/readyz").status == 200, PATIENCE_S, "the daemon is ready again")
+
+
 def a_node_was_replaced():
     """A node that was replaced in the control log while it was away comes back, and its daemon goes on"""
     with cluster(control="1,2,3") as (nodes, daemons):
@@ -286,4 +298,4 @@ def a_node_was_replaced():
 
 if __name__ == "__main__":
     tap.run([it_is_lost, it_is_restored, an_older_one_loses, the_mode_is_read_back, a_node_lost_its_data, a_disk_is_not_mounted,
-             peers_do_not_hide_an_empty_disk, a_node_was_replaced])
+             peers_do_not_hide_an_empty_disk, one_node_deletes_no_log, a_node_was_replaced])

@@ -150,6 +150,25 @@ static bool is_deleted_at_node(const struct search *search, const struct ctl_sta
 	       store_roster_ranges_have(&search->node->deleted, log->partitions[0].group);
 }
 
+/*
+ * A deletion closes all partitions, and then removes them from all nodes. `log close` on one node's
+ * socket does neither, and must not delete the other replicas or partitions.
+ */
+static bool is_deletion_whole(const struct search *search, const struct ctl_state_log *log)
+{
+	for (uint32_t p = 0; p < log->partition_count; p++) {
+		qr_group group = log->partitions[p].group;
+
+		if (!store_roster_ranges_have(&search->node->deleted, group))
+			return false;
+		CTL_FOR_REPLICAS (replica, search->node->cluster, group) {
+			if (!replica->health.is_closed)
+				return false;
+		}
+	}
+	return true;
+}
+
 static void check_known(const struct search *search, const struct ctl_state_log *log)
 {
 	qr_group group = log->partitions[0].group;
@@ -159,6 +178,11 @@ static void check_known(const struct search *search, const struct ctl_state_log 
 	if (!is_deleted_at_node(search, log)) {
 		(search->has_revisions ? find_newer_settings : find_commanded_settings)(search,
 											log);
+	} else if (!is_deletion_whole(search, log)) {
+		(void)snprintf(search->found->obstacle, sizeof(search->found->obstacle),
+			       "the node has deleted partitions of log '%s', which still exists: "
+			       "copy what you need of it, and run 'quorate log delete'",
+			       log->name);
 	} else if (search->has_revisions) {
 		add_record(search, "log.delete",
 			   json_pack("{s:s, s:I}", "name", log->name, "group", (json_int_t)group));
@@ -311,10 +335,12 @@ struct ctl_missing ctl_missing_find(const struct ctl_state *state,
 			     ctl_listing_find(node->listing, log->partitions[0].group) != NULL);
 	}
 	find_unknown(&search);
+	found.lacks_timeline =
+		search.has_revisions && !ctl_state_knows_timeline(state, node->timeline);
 	/* Neither a timeline nor a revision of 0 shows its age, so only the newest layout counts. */
 	if (!search.has_revisions || !node->is_newest)
 		return found;
-	if (!ctl_state_knows_timeline(state, node->timeline)) {
+	if (found.lacks_timeline) {
 		add_record(&search, "archive.adopt",
 			   json_pack("{s:o}", "timeline",
 				     json_sprintf("%016" PRIx64, node->timeline)));

@@ -10,6 +10,7 @@
 /** The node's side of the comparison. */
 struct ctl_node_layout {
 	const struct ctl_listing *listing;
+	const struct ctl_cluster *cluster; /* shows the replicas of the other nodes */
 	struct store_roster_ranges deleted;
 	uint64_t timeline; /* for which it keeps records; 0: none */
 	int version;	   /* of the records that may be written */
@@ -20,7 +21,8 @@ struct ctl_missing {
 	json_t *records; /* [type, arguments] each, in order; more may follow once they are applied */
 	/* Logs lack revisions, and the node agrees with the state: cluster.upgrade is safe. */
 	bool may_upgrade;
-	char obstacle[256]; /* why a log cannot be recorded, with the next step; or "" */
+	bool lacks_timeline; /* the state does not know the node's, which may be older or newer */
+	char obstacle[256];  /* why a log cannot be recorded, with the next step; or "" */
 };
 
 /** The caller releases `records`. */

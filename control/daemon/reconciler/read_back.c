@@ -50,11 +50,14 @@ static struct ctl_missing find(struct ctl_read_back *read_back, const struct ctl
 	struct ctl_missing missing;
 
 	node.version = ctl_ledger_version(daemon->ledger);
+	node.cluster = picture->cluster;
 	node.is_newest = picture->cluster->version <= layout;
 	state = ctl_ledger_lock(daemon->ledger);
 	missing = ctl_missing_find(state, &node);
-	read_back->may_publish = node.is_newest || (!is_ahead(picture->cluster->version, state) &&
-						    json_array_size(missing.records) == 0);
+	/* A version would make an old timeline the newest, and adopting it turns the archive off. */
+	read_back->may_publish = node.is_newest ||
+				 (!is_ahead(picture->cluster->version, state) &&
+				  json_array_size(missing.records) == 0 && !missing.lacks_timeline);
 	read_back->lacks_logs =
 		!node.is_newest && has_unknown_logs(picture->cluster, state, node.listing);
 	ctl_ledger_unlock(daemon->ledger);

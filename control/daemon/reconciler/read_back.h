@@ -28,7 +28,7 @@ enum ctl_read_back_result {
 };
 
 /**
- * @param node    without `version` and `is_newest`, which this call finds out.
+ * @param node    without `cluster`, `version` and `is_newest`, which this call finds out.
  * @param layout  the version of the node's layout.
  */
 enum ctl_read_back_result ctl_read_back_advance(struct ctl_read_back *read_back,

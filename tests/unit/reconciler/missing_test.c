@@ -114,8 +114,10 @@ static struct ctl_listing list(const struct node *node)
 
 static struct ctl_missing find(const struct node *node)
 {
+	static const struct ctl_cluster no_replicas;
 	struct ctl_listing listing = list(node);
 	const struct ctl_node_layout layout = {&listing,
+					       &no_replicas,
 					       {node->closed, node->roster.closed_count},
 					       node->roster.timeline,
 					       world.version,
@@ -408,6 +410,16 @@ static void a_late_deletion_spares_a_namesake(void **context)
 	json_decref(missing.records);
 }
 
+static void one_closed_partition_deletes_no_log(void **context)
+{
+	(void)context;
+	command("log.create", "{'name':'a','placement':[[1],[1]]}");
+	store_roster_close(&world.nodes[0].roster, FIRST);
+	assert_int_equal(read_back(world.nodes), 0);
+	store_roster_close(&world.nodes[0].roster, FIRST + 1);
+	assert_int_equal(read_back(world.nodes), 1);
+}
+
 static void a_restore_that_has_ended_since_does_not_delete_its_log(void **context)
 {
 	(void)context;
@@ -420,6 +432,7 @@ static void a_restore_that_has_ended_since_does_not_delete_its_log(void **contex
 
 static void a_timeline_is_held_until_a_command_ends_it(void **context)
 {
+	struct ctl_missing missing;
 	json_t *saved;
 
 	(void)context;
@@ -427,7 +440,9 @@ static void a_timeline_is_held_until_a_command_ends_it(void **context)
 		"{'url':'u','cluster':'c','key':'k','timeline':'0000000000000005'}");
 	world.nodes[0].roster.timeline = 6;
 	world.nodes[0].is_behind = true;
-	assert_int_equal(read_back(world.nodes), 0);
+	missing = find(world.nodes);
+	assert_true(missing.lacks_timeline && json_array_size(missing.records) == 0);
+	json_decref(missing.records);
 	world.nodes[0].is_behind = false;
 	assert_int_equal(read_back(world.nodes), 1);
 	saved = ctl_state_save(world.state);
@@ -450,6 +465,7 @@ int main(void)
 		TEST(a_tie_keeps_what_either_side_keeps),
 		TEST(only_a_changed_log_of_the_file_is_read_back),
 		TEST(a_late_deletion_spares_a_namesake),
+		TEST(one_closed_partition_deletes_no_log),
 		TEST(a_restore_that_has_ended_since_does_not_delete_its_log),
 		TEST(a_timeline_is_held_until_a_command_ends_it),
 	};
