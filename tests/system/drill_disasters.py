@@ -67,6 +67,7 @@ def try_wrong_file(operator, source):
       site.file[name]["retention_bytes"] = 1024
   site.save()
   if operator.insist_together(on_each(site.members(), *source.words), ("--yes",)).is_done and not site.start_nodes(site.members()):
+    site.start_daemons(site.members())
     moves.check_spoiled(operator)
     operator.check()
     operator.check_retention()
