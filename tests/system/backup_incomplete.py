@@ -60,4 +60,20 @@ def lagging_follower():
     check(is_refused(nodes, path), "the backup passes")
 
 
-tap.run([crashed_cluster, lagging_follower])
+def outdated_quorum():
+  """A backup from before a log's last entry does not prove to a decree that nothing is lost"""
+  with tap.running_cluster() as nodes:
+    nodes.quorate("append", "demo", input=b"early\n")
+    nodes.stop(1)
+    old = back_up(nodes, 1)[0]
+    nodes.start(1)
+    nodes.quorate("append", "demo", input=b"later\n")
+    nodes.wait_converged("demo")
+    nodes.stop(2)
+    nodes.quorate("append", "demo", input=b"only on 1 and 3\n")
+    nodes.stop(1, 3)
+    said = nodes.quorate_log("restore", old, back_up(nodes, 2)[0], f"{nodes.directory}/new", "--node", "1", "--members", "1,2")
+    check("what only 1 3 had is lost" in said and "nothing acknowledged" not in said, said)
+
+
+tap.run([crashed_cluster, lagging_follower, outdated_quorum])

@@ -286,11 +286,11 @@ void tool_decree_print_empty(qr_group group, const char *name, qr_nodes voters)
 }
 
 void tool_decree_print(const struct tool_decree *decree, qr_group group, const char *name,
-		       bool is_cut)
+		       qr_nodes vouchers, bool is_cut)
 {
 	const struct tool_chosen *chosen = tool_choice_find(decree->choice, group);
 	const struct qr_configuration *before = &chosen->configuration;
-	qr_nodes missing = (before->voters | before->voters_outgoing) & ~chosen->nodes;
+	qr_nodes missing = (before->voters | before->voters_outgoing) & ~vouchers;
 	char text[NODES_TEXT_BYTES];
 
 	if (chosen->end.index == 0) {
@@ -306,12 +306,12 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group, const c
 	print_nodes(text, tool_decree_voters(decree, chosen), " ");
 	(void)printf("group %u: %sWITHOUT A VOTE, ITS VOTERS ARE NOW %s; ", group, name, text);
 	print_nodes(text, missing, " ");
-	if (qr_configuration_has_quorum(before, chosen->nodes)) {
+	if (qr_configuration_has_quorum(before, vouchers)) {
 		(void)printf(
 			"enough previous voters for an election are here: nothing acknowledged "
 			"is lost%s\n",
 			is_cut ? ", except by the cut" : "");
-	} else if (chosen->nodes == 0) {
+	} else if (vouchers == 0) {
 		(void)printf("the newest records may be missing: its replicas were damaged or "
 			     "incomplete, or were backed up without --majority-lost\n");
 	} else {

@@ -51,9 +51,9 @@ QR_MUST_USE enum qr_error tool_decree_write_control(const struct tool_control_de
 /** Write the entries `restored->added` likewise. */
 QR_MUST_USE enum qr_error tool_decree_write_added(struct tool_restored *restored, uint64_t time_ns,
 						  struct store_prefix *last);
-/** For a person: who votes, and what is lost. */
+/** For a person: who votes, and what is lost. The backups have all entries of `vouchers`. */
 void tool_decree_print(const struct tool_decree *decree, qr_group group, const char *name,
-		       bool is_cut);
+		       qr_nodes vouchers, bool is_cut);
 void tool_decree_print_empty(qr_group group, const char *name, qr_nodes voters);
 
 #endif

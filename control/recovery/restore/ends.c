@@ -29,8 +29,9 @@ void tool_ends_take(struct copy *copy, const struct store_backup_item *item, con
 	}
 }
 
-/** True if the backups have all that an election quorum had at this time, or later. */
-static bool has_quorum(const struct restore *restore, const struct copy *copy, uint64_t time_ns)
+/** The nodes of which the backups have all that they had at this time, or later. */
+static qr_nodes find_vouchers(const struct restore *restore, const struct copy *copy,
+			      uint64_t time_ns)
 {
 	const struct tool_chosen *chosen = copy->chosen;
 	qr_nodes nodes = chosen == NULL ? copy->end.nodes : 0;
@@ -39,6 +40,11 @@ static bool has_quorum(const struct restore *restore, const struct copy *copy, u
 		if ((chosen->vouching >> b & 1) != 0 && restore->begun_ns[b] >= time_ns)
 			nodes |= restore->choice.nodes[b] & chosen->nodes;
 	}
+	return nodes;
+}
+
+static bool is_quorum(const struct copy *copy, qr_nodes nodes)
+{
 	return nodes != 0 && qr_configuration_has_quorum(&copy->configuration, nodes);
 }
 
@@ -48,7 +54,8 @@ static void decide(struct restore *restore, struct copy *copy, struct dp_cut_log
 	bool is_short = tool_backup_is_short(&copy->end);
 
 	copy->last_kept = copy->end.last.index;
-	copy->has_quorum = has_quorum(restore, copy, copy->end.time_ns);
+	copy->vouchers = find_vouchers(restore, copy, copy->end.time_ns);
+	copy->has_quorum = is_quorum(copy, copy->vouchers);
 	if (copy->is_discarded || copy->has_quorum)
 		return;
 	/* A backup that ends early has no tail. */
@@ -80,7 +87,7 @@ void tool_ends_decide(struct restore *restore)
 
 		QR_ASSERT(log->group == copy->group);
 		decide(restore, copy, log);
-		log->is_complete = has_quorum(restore, copy, newest_ns);
+		log->is_complete = is_quorum(copy, find_vouchers(restore, copy, newest_ns));
 	}
 }
 

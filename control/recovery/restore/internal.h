@@ -39,7 +39,8 @@ struct copy {
 	qr_index last_change; /* the last entry for which tool_backup_is_change holds */
 	qr_index last_kept;   /* the last entry without a tail that is dropped */
 	enum doubt doubt;
-	bool has_quorum; /* the backups have all entries of an election quorum */
+	qr_nodes vouchers; /* nodes of which the backups have all entries, as of the log's end */
+	bool has_quorum;   /* those are an election quorum */
 };
 
 struct restore {

@@ -329,7 +329,7 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 	tool_names_find(&restore->names, copy->group, name);
 	if (error == QR_OK && restored->decree != NULL &&
 	    !tool_hosts_is_missing(restore, copy->group)) {
-		tool_decree_print(restored->decree, copy->group, name,
+		tool_decree_print(restored->decree, copy->group, name, copy->vouchers,
 				  log->cut.cause != DP_CUT_NONE);
 	}
 	restore->fingerprint ^=
