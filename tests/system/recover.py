@@ -143,10 +143,12 @@ def test_interrupted(nodes):
       (data / name).rename(data / step / name)
     if step == "recovery-cleared":
       (data / "group-00000077").mkdir()
+      (data / "revocations").write_text("of the interrupted command")
     done = subprocess.run([nodes.binary("quorated"), "--config", nodes.config, "--node", "3"], capture_output=True, timeout=60, check=False)
     check(done.returncode != 0, "the node has started")
+    (data / f"since-{step}").write_text("the operator's")
     check("the old files are back" in (said := recover(nodes, 3, "no-such-backup", "--yes", status=1)), said)
-    equal({*os.listdir(data)} - {"recovery"}, {*before} - {"recovery"}, f"the files after {step}")
+    equal({*os.listdir(data)} - {"recovery"}, {*before, f"since-{step}"} - {"recovery"}, f"the files after {step}")
     nodes.start(3)
     nodes.daemons.start(3)
     nodes.wait_healthy()

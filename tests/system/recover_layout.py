@@ -5,6 +5,7 @@ import contextlib
 import glob
 import os
 import pathlib
+import shutil
 import subprocess
 
 import tap  # first: it makes scripts/ importable
@@ -138,6 +139,23 @@ def test_survivor_without_logs():
     equal([read(nodes, log) for log in ("demo", "moved", "elsewhere", "orders")], [["new"], ["new"], ["new"], ["old", "new"]], "the logs")
 
 
+def test_control_log_elsewhere():
+  """A backup without the control log is refused, one of a stopped node names its age, and a lost machine still awaits its mode"""
+  with running(control="1", logs=LOGS) as nodes:
+    halt(nodes, nodes.daemons, 1, 2, 3)
+    shutil.rmtree(f"{nodes.data(2)}/group-00000000", ignore_errors=True)  # A node that has joined has no such folder.
+    files = [f"{nodes.directory}/{node}.backup" for node in (1, 2)]
+    for node, file in enumerate(files, 1):
+      nodes.quorate("backup", nodes.data(node), "--incomplete", "-o", file)
+    check("_control: MISSING" in (said := recover(nodes, 2, files[1], "--dry-run", status=1)), said)
+    recover(nodes, 2, *files, "--dry-run")
+    check("after the backup's newest entry" in (said := recover(nodes, 1, "--control-log", files[0], "--dry-run")), said)
+    awaited = pathlib.Path(nodes.data(3), "policy-awaited")
+    awaited.touch()
+    recover(nodes, 3, "--survivors", "1", "--yes")
+    check(awaited.exists(), "the lost machine would start open")
+
+
 def restore_and_start(nodes, file):
   halt(nodes, nodes.daemons, *nodes.nodes)
   for node in nodes.nodes:
@@ -164,4 +182,4 @@ def test_mode():
 
 
 if __name__ == "__main__":
-  tap.run([test_without_daemons, test_roster_ahead, test_survivor_without_logs, test_mode])
+  tap.run([test_without_daemons, test_roster_ahead, test_survivor_without_logs, test_control_log_elsewhere, test_mode])

@@ -40,6 +40,10 @@
 #define STATES "control"
 /* What a recovery itself puts beside the old files. */
 #define ADDED "@(" FRESH "|" STATES "|start-*|survivor-*|sent-to-*)"
+/* What a restore or ctl_place_declare_lost writes. */
+#define RESTORED                                                                                   \
+	"@(group-*|@(history|roster|policy)?(-2)|policy-awaited|sections|restored|revocations|"    \
+	"lost-data)"
 #define LOCK_PATIENCE_MS 5000
 /* A node that has joined keeps its configuration and its keys in its data directory. */
 #define STAYING                                                                                    \
@@ -180,17 +184,22 @@ static int is_moved(const struct dirent *file)
 	       fnmatch(ADDED, file->d_name, FNM_EXTMATCH) != 0;
 }
 
+static int is_restored(const struct dirent *file)
+{
+	return is_moved(file) && fnmatch(RESTORED, file->d_name, FNM_EXTMATCH) == 0;
+}
+
 static bool move_one(int from, int to, const char *name)
 {
 	return renameat(from, name, to, name) == 0 || errno == ENOENT;
 }
 
 /** Move a directory's files. The identity goes first if it leaves the node, and else last. */
-static bool move_all(int from, int to, bool is_leaving)
+static bool move_all(int from, int to, bool is_leaving, int (*is_wanted)(const struct dirent *))
 {
 	struct dirent **files = NULL;
 	bool is_done = !is_leaving || (move_one(from, to, IDENTITY) && fsync(from) == 0);
-	int count = scandirat(from, ".", &files, is_moved, NULL);
+	int count = scandirat(from, ".", &files, is_wanted, NULL);
 
 	for (int i = 0; i < count; i++) {
 		is_done = is_done && (strcmp(files[i]->d_name, IDENTITY) == 0 ||
@@ -202,12 +211,13 @@ static bool move_all(int from, int to, bool is_leaving)
 	       fsync(to) == 0 && fsync(from) == 0;
 }
 
-static bool move_folder(const struct ctl_place *place, const char *name, bool is_leaving)
+static bool move_folder(const struct ctl_place *place, const char *name, bool is_leaving,
+			int (*is_wanted)(const struct dirent *))
 {
 	int fd = openat(place->fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	bool is_done = fd < 0 ? errno == ENOENT && !is_leaving
 			      : move_all(is_leaving ? place->fd : fd, is_leaving ? fd : place->fd,
-					 is_leaving);
+					 is_leaving, is_wanted);
 
 	if (!is_done)
 		(void)fail(place, name);
@@ -303,8 +313,8 @@ bool ctl_place_replace(struct ctl_place *place)
 	    !end_step(place, WORK, READY) || !raise_barrier(place))
 		return false;
 	forget_states(place, READY);
-	return move_folder(place, READY, true) && end_step(place, READY, CLEARED) &&
-	       move_folder(place, CLEARED "/" FRESH, false) && finish(place);
+	return move_folder(place, READY, true, is_moved) && end_step(place, READY, CLEARED) &&
+	       move_folder(place, CLEARED "/" FRESH, false, is_moved) && finish(place);
 }
 
 static bool undo(const struct ctl_place *place)
@@ -315,14 +325,16 @@ static bool undo(const struct ctl_place *place)
 		return true;
 	if (exists(place, CLEARED)) {
 		(void)mkdirat(place->fd, CLEARED "/" FRESH, 0750);
-		if (!raise_barrier(place) || !move_folder(place, CLEARED "/" FRESH, true) ||
+		/* That folder will be deleted, so it gets no file that the operator has added. */
+		if (!raise_barrier(place) ||
+		    !move_folder(place, CLEARED "/" FRESH, true, is_restored) ||
 		    !end_step(place, CLEARED, READY))
 			return false;
 	}
 	states = ctl_heap_print("%s-control", place->data);
 	(void)renameat(place->fd, READY "/" STATES, AT_FDCWD, states);
 	free(states);
-	if (!move_folder(place, READY, false))
+	if (!move_folder(place, READY, false, is_moved))
 		return false;
 	(void)unlinkat(place->fd, BARRIER, AT_REMOVEDIR);
 	ctl_complain("an earlier recovery was interrupted: the old files are back in %s",
@@ -430,7 +442,8 @@ bool ctl_place_declare_lost(const struct ctl_place *place)
 		return fail(place, WORK);
 	/* Without the security mode, the node would start open. */
 	return keep(place, "policy", WORK "/" FRESH "/policy") &&
-	       keep(place, "policy-2", WORK "/" FRESH "/policy-2");
+	       keep(place, "policy-2", WORK "/" FRESH "/policy-2") &&
+	       keep(place, "policy-awaited", WORK "/" FRESH "/policy-awaited");
 }
 
 void ctl_place_abandon(const struct ctl_place *place)

@@ -7,6 +7,7 @@
  * crash leaves the old control log or the new one, and the command can be repeated.
  */
 #include "control/recovery/archive/catalog.h"
+#include "control/recovery/backup/backup.h"
 #include "control/recovery/restore/decree.h"
 #include "control/recovery/tool.h"
 
@@ -323,12 +324,16 @@ static void print_losses(const struct job *job, qr_offset own_end)
 	}
 	(void)printf("This recovery keeps all logs and their settings, and loses:\n");
 	if (job->backup != NULL) {
+		/* A node that was stopped or behind may lack changes from before its backup. */
+		bool is_current = job->end.nodes == 0 && !tool_backup_is_short(&job->end);
+
 		(void)printf(
-			"  the changes to users, roles and clients after the backup, which began "
-			"at %s: deleted ones return\n"
+			"  the changes to users, roles and clients after the backup%s %s: deleted "
+			"ones return\n"
 			"  the later changes to issuers, quotas, Kafka's properties, drains, the "
 			"autopilot and the archive\n",
-			tool_time_text(job->backup_ns).text);
+			is_current ? ", which began at" : "'s newest entry, from",
+			tool_time_text(is_current ? job->backup_ns : job->end.time_ns).text);
 	} else {
 		(void)printf(
 			"  all users, roles and clients\n"

@@ -122,6 +122,16 @@ static bool is_selection(const struct restore *restore)
 	return true;
 }
 
+/** The roster names the control log only if that was moved. */
+static void find_missing_control_log(struct restore *restore)
+{
+	TOOL_EACH (const struct tool_configured, log, restore->names.configured) {
+		if (log->first_group == 0 && log->partitions != 0 &&
+		    find_copy(restore, 0) == NULL && !tool_names_has(&restore->names, 0))
+			note_missing(restore, log->name);
+	}
+}
+
 /** The roster of a `backup --group` has no other groups, but the control log and the file do. */
 static void find_missing_logs(struct restore *restore)
 {
@@ -134,6 +144,7 @@ static void find_missing_logs(struct restore *restore)
 		if (find_copy(restore, name->group) == NULL)
 			note_missing(restore, name->text);
 	}
+	find_missing_control_log(restore);
 	if (wants_all)
 		find_missing_created_logs(restore);
 	/* A plain restore may serve another machine, so this one's file only supplies names. */
