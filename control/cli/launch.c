@@ -65,10 +65,6 @@ static enum ctl_exit launch(const char *build_folder, struct words *words, char 
 	return CTL_EXIT_FAILED;
 }
 
-/*
- * A data directory knows logs by number: quorate-log is given the names of the configured
- * ones, as "CLUSTER:LOG=FIRST-GROUP+PARTITIONS,...". Without a configuration it does without.
- */
 /* control/recovery/backup/names.h describes the list. */
 static void add_log(char **list, const struct dp_log_config *log)
 {
@@ -83,6 +79,7 @@ static void add_log(char **list, const struct dp_log_config *log)
 	ctl_heap_add(list, ",");
 }
 
+/* A data directory knows the configured logs only by number, so quorate-log needs their names. */
 void ctl_launch_pass_names(const struct ctl_options *options)
 {
 	struct dp_config *config = ctl_target_peek_config(&options->target);

@@ -137,9 +137,10 @@ static _Noreturn void answer(const struct ctl_exchange *exchange, int peer)
 	set_timeouts(peer, STALL_S);
 	while (at < status.st_size && sendfile(peer, file, &at, PIECE_BYTES) > 0)
 		continue;
-	if (at != 0 && at == status.st_size && read(peer, &(char){0}, 1) == 1)
+	if (at != 0 && at == status.st_size && read(peer, &(char){0}, 1) == 1) {
 		(void)mkdir(receipt_path(exchange, le64toh(request.node), le64toh(request.run)),
 			    0700);
+	}
 	_exit(EXIT_SUCCESS);
 }
 

@@ -572,15 +572,17 @@ static void check(void *context, const struct argp_state *state)
 		if (choices->directory_count > 1 || choices->archive != NULL ||
 		    choices->survivors != 0 || choices->at_ns != 0 || choices->timeline != NULL ||
 		    choices->cut != NULL || choices->is_trial || choices->is_incomplete ||
-		    choices->accepts_damage)
+		    choices->accepts_damage) {
 			ctl_usage_refuse(
 				state,
 				"--control-log takes at most one backup, and its --archive-key");
+		}
 		return;
 	}
-	if (has_source == (choices->survivors != 0))
+	if (has_source == (choices->survivors != 0)) {
 		ctl_usage_refuse(
 			state, "name one source: --archive, backups, --survivors or --control-log");
+	}
 	if (!has_source && (choices->is_trial || choices->at_ns != 0))
 		ctl_usage_refuse(state, "--trial and --at do not go with --survivors");
 	if (has_source && choices->accepts_damage)

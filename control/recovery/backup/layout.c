@@ -99,9 +99,10 @@ void tool_layout_write(struct tool_output *output, const struct tool_directory *
 	roster->log_count = wanted_count;
 	/* A restored node has no roster until its daemon has named the logs. */
 	if (has_roster &&
-	    (roster->serial != 0 || (layout.history.flags & QR_HISTORY_GOVERNED) == 0))
+	    (roster->serial != 0 || (layout.history.flags & QR_HISTORY_GOVERNED) == 0)) {
 		body.size_bytes = store_roster_encode(
 			roster, archive_buffer_reserve(&body, STORE_ROSTER_BYTES_MAX));
+	}
 	layout.roster_bytes = (uint32_t)body.size_bytes;
 	add_sections(&body, folder);
 	layout.sections_bytes = (uint32_t)body.size_bytes - layout.roster_bytes;

@@ -74,9 +74,10 @@ void tool_names_init_from(struct tool_names *ret_names, const struct store_roste
 	if (colon != NULL &&
 	    wire_cluster_id(name) == cluster) /* The file may be another cluster's. */
 		read_configured(ret_names, colon + 1);
-	for (uint32_t l = 0; l < roster->log_count; l++)
+	for (uint32_t l = 0; l < roster->log_count; l++) {
 		add(ret_names, roster->logs[l].group, roster->logs[l].name,
 		    roster->logs[l].partition);
+	}
 	archive_buffer_add(&ret_names->deleted, roster->closed,
 			   roster->closed_count * sizeof(roster->closed[0]));
 	TOOL_EACH (const struct tool_configured, log, ret_names->configured) {

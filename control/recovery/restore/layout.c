@@ -227,9 +227,10 @@ static enum qr_error save_mode(struct restore *restore, struct store_directory *
 {
 	static struct store_policy policy;
 
-	if (!restore->layout.has_mode && is_governed)
+	if (!restore->layout.has_mode && is_governed) {
 		return tool_restore_write_text(restore, directory->fd, STORE_POLICY_AWAITED_FILE,
 					       "", 0);
+	}
 	if (restore->layout.mode == SEAL_MODE_OFF)
 		return QR_OK;
 	(void)snprintf(policy.text, sizeof(policy.text), "%s 0",

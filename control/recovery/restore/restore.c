@@ -451,9 +451,10 @@ static enum qr_error write_sections(struct restore *restore, int folder)
 
 	if (restore->options->log != NULL)
 		return QR_OK;
-	if (restore->layout.sections.size_bytes != 0)
+	if (restore->layout.sections.size_bytes != 0) {
 		archive_buffer_add(&text, restore->layout.sections.data,
 				   restore->layout.sections.size_bytes - 1);
+	}
 	TOOL_EACH (const struct tool_planned, log, restore->plan.logs) {
 		const struct archive_row *row = &log->row;
 		const struct tool_planned *next = tool_plan_find(&restore->plan, row->group + 1);
