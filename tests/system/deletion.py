@@ -83,8 +83,8 @@ def interrupted(daemons):
 
   backup, restored = (os.path.join(nodes.directory, name) for name in ("backup", "restored"))
   group = str(nodes.group("half")["group"])
-  nodes.quorate("backup", nodes.data(1), "-o", backup)
-  nodes.quorate("restore", backup, restored, "--node", "1")
+  nodes.quorate("backup", nodes.data(1), "-o", backup, "--incomplete")  # Node 1 lacks an earlier test's log.
+  nodes.quorate("restore", backup, restored, "--node", "1", "--incomplete")
   check(b" close " in nodes.quorate("dump", restored, "--group", group).stdout, "the restored log has no close entry")
   with open(backup, "rb") as file:
     check(b"still open" in file.read(), "the backup lacks the last record")

@@ -310,7 +310,9 @@ static bool may_begin(const struct recovery *recovery)
 		return false;
 	}
 	if (is_survivor(recovery) && !place->has_logs) {
-		ctl_complain("%s has no logs: mount its disk, or leave node %u out of --survivors",
+		ctl_complain("%s has no logs: mount its disk, or leave node %u out of --survivors. "
+			     "If an earlier recovery has emptied it, see 'Undoing a recovery' "
+			     "in " QUORATE_DOCDIR "/operations/recovery.md",
 			     place->data, recovery->node->node);
 		return false;
 	}

@@ -94,14 +94,14 @@ static bool read_past(const struct ctl_http_call *call, struct restore *restore)
 	restore->timeline = json_incref(json_object_get(order, "timeline"));
 	error = ctl_past_find(call, order, restore->asked.at_ns, &restore->past, &problem);
 	if (error == QR_NOT_FOUND) {
-		ctl_http_problem(
-			call->answer, 404, "no-such-log",
-			restore->asked.at_ns != 0
-				? "choose an earlier time of the current timeline, or none for the "
-				  "log's end"
-				: "check the name, and the times in 'quorate archive status'",
-			"the archive has no log '%s'%s", call->request->parts[0],
-			restore->asked.at_ns != 0 ? " at that time" : "");
+		ctl_http_problem(call->answer, 404, "no-such-log",
+				 restore->asked.at_ns != 0
+					 ? "choose a time of the current timeline at which the log "
+					   "existed, or none for the log's end"
+					 : "check the name, and in 'quorate archive list' whether "
+					   "an earlier timeline has the log",
+				 "the archive has no log '%s'%s", call->request->parts[0],
+				 restore->asked.at_ns != 0 ? " at that time" : "");
 	} else if (error != QR_OK) {
 		ctl_complain("cannot plan a restore: %s", problem);
 		ctl_api_refuse(call->answer, 409, "archive-unusable",

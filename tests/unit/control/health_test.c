@@ -371,7 +371,7 @@ static void an_idle_node_with_a_full_disk_cannot_stand_in(void **state)
 	expect_stop(1, false, "(node 3: disk full)", false);
 	expect_problem("the disk of node 3 is full");
 	cluster.members[2].health.disk_free_bytes = 1u << 29;
-	expect_problem("has a large compacted partition");
+	expect_problem("A large compacted partition needs");
 }
 
 static void an_idle_node_with_a_bad_disk_is_no_sound_copy(void **state)
