@@ -6,7 +6,9 @@ import glob
 import os
 import pathlib
 import shutil
+import shutil
 import subprocess
+import time
 
 import tap  # first: it makes scripts/ importable
 import controld
@@ -139,6 +141,23 @@ def test_survivor_without_logs():
     equal([read(nodes, log) for log in ("demo", "moved", "elsewhere", "orders")], [["new"], ["new"], ["new"], ["old", "new"]], "the logs")
 
 
+def test_empty_founders():
+  """The founders of a configured log return empty, and do not begin it again beside a survivor that its section does not name"""
+  with running(control="3", logs=("demo:replicas=1-2",)) as nodes:
+    append(nodes, "demo", "old")
+    nodes.quorate("member", "add", "demo", "3")
+    halt(nodes, nodes.daemons, 1, 2, 3)
+    recover(nodes, 3, "--survivors", "3", "--yes", "--incomplete")
+    for node in (1, 2):
+      shutil.rmtree(nodes.data(node))
+    nodes.start(3)
+    nodes.start(1, 2)
+    time.sleep(5)  # several election timeouts
+    for node in (1, 2):
+      nodes.stop(node)
+      check(b"noop" not in nodes.quorate("dump", nodes.data(node), "--group", "1", check=False).stdout, f"node {node} has begun the log again")
+
+
 def test_control_log_elsewhere():
   """A backup without the control log is refused, one of a stopped node names its age, and a lost machine still awaits its mode"""
   with running(control="1", logs=LOGS) as nodes:
@@ -182,4 +201,4 @@ def test_mode():
 
 
 if __name__ == "__main__":
-  tap.run([test_without_daemons, test_roster_ahead, test_survivor_without_logs, test_control_log_elsewhere, test_mode])
+  tap.run([test_without_daemons, test_roster_ahead, test_survivor_without_logs, test_empty_founders, test_control_log_elsewhere, test_mode])

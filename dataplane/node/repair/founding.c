@@ -8,6 +8,7 @@
  */
 #include "dataplane/node/repair/founding.h"
 
+#include "dataplane/node/group/life.h"
 #include "dataplane/node/repair/repairs.h"
 
 static qr_nodes founders(const struct dp_group *group)
@@ -30,6 +31,20 @@ bool dp_founding_waits(const struct dp_core *core, const struct dp_group *group)
 
 	return core->repairs.doubt != DP_DOUBT_NONE && core->peer_count != 0 && group->doubted &&
 	       nodes == qr_nodes_of(core->config.node);
+}
+
+/*
+ * A restore gives every log entries, perhaps only on nodes that the log's section does not name.
+ * Empty founders would not ask those nodes, and would elect each other to begin the log again.
+ */
+void dp_founding_abstain(struct dp_core *core, struct dp_group *group)
+{
+	struct qr_event event = {.kind = QR_EVENT_ABSTAIN,
+				 .until_ns = core->now_ns + core->config.election_timeout_ns};
+
+	if (group->doubted && group->status->last == 0 && core->cluster.history.own.origin != 0 &&
+	    (core->config.unproven || qr_replica_origin(group->replica).has_lost))
+		dp_group_step(core, group, &event);
 }
 
 void dp_founding_turn(struct dp_core *core)

@@ -68,6 +68,8 @@ void dp_forget_heard(struct dp_core *core, struct dp_group *group,
 
 /** Hold back or release empty groups when the published enum dp_doubt changes. */
 void dp_founding_turn(struct dp_core *core);
+/** Before a tick: keep a replica that began empty in a restored history from standing. */
+void dp_founding_abstain(struct dp_core *core, struct dp_group *group);
 /** True if the group must wait until it is known whether the directory has lost data. */
 bool dp_founding_waits(const struct dp_core *core, const struct dp_group *group);
 
