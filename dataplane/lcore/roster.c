@@ -663,9 +663,10 @@ enum qr_error dp_host_open_logs(struct dp_host *host, const struct store_roster_
 	enum qr_error first = dp_roster_take_newer(host, logs, count, ret_problem);
 	bool changes = false;
 
-	if (first == QR_OK)
+	if (first == QR_OK) {
 		first = dp_host_has_room(host, dp_replicas_count_new(host, logs, count),
 					 ret_problem);
+	}
 	if (first != QR_OK)
 		return first;
 	host->directory.is_synced = dp_replicas_create(host, logs, count);

@@ -42,9 +42,10 @@ static enum qr_error load(int folder, typeof(io_copies_load) get, struct qr_hist
 	enum qr_error error = get(folder, &files, &copy, ret_problem);
 	struct qr_reader reader;
 
-	if (error == QR_NOT_FOUND)
+	if (error == QR_NOT_FOUND) {
 		*ret_history =
 			(struct qr_history){.flags = io_has_groups(folder) ? 0 : QR_HISTORY_OPEN};
+	}
 	if (error != QR_OK)
 		return error;
 	reader = qr_reader_over(bytes + STORE_HISTORY_AT, copy.size_bytes - STORE_HISTORY_AT);

@@ -78,9 +78,10 @@ static size_t encode(const struct store_nodes *nodes, uint8_t *bytes)
 		qr_write_bytes(&writer, node->ip.bytes, sizeof(struct qr_ip));
 		if (node->advertise.port != 0)
 			qr_write_bytes(&writer, node->advertise.ip.bytes, sizeof(struct qr_ip));
-		if (node->advertise_control.port != 0)
+		if (node->advertise_control.port != 0) {
 			qr_write_bytes(&writer, node->advertise_control.ip.bytes,
 				       sizeof(struct qr_ip));
+		}
 		if (node->generation != 0)
 			qr_write_u32(&writer, node->generation);
 	}

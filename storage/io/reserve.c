@@ -112,7 +112,7 @@ static bool takes_headroom(const struct store_io *io, const struct store_op *op)
 		op->whole && op->kind == STORE_OP_PREPARE ? op->file_bytes : op->size_bytes;
 	struct statvfs disk;
 
-	return op->grows && op->keeps_headroom && io->headroom_bytes != 0 &&
+	return op->grows && op->keeps_headroom && io->reserve != NULL && io->headroom_bytes != 0 &&
 	       fstatvfs(io->reserve[COMPACTION].fd, &disk) == 0 &&
 	       disk.f_bavail * disk.f_frsize < io->headroom_bytes + taken_bytes;
 }

@@ -66,9 +66,10 @@ static bool merge(struct sim_world *world, struct sim_roster *into, const struct
 		const struct store_roster_log *new = &into->logs[group];
 
 		if (new->revision < old->revision ||
-		    (new->revision == old->revision && !is_same_row(old, new)))
+		    (new->revision == old->revision && !is_same_row(old, new))) {
 			sim_fail(world, PROPERTY, "older settings replace those of group %u",
 				 group);
+		}
 	}
 	if (!are_same(into, &reversed) || !are_same(into, &again))
 		sim_fail(world, PROPERTY, "a merge depends on its order, or on a repetition");

@@ -77,13 +77,18 @@ bool tool_directory_has(const struct tool_directory *directory, qr_group group)
 		       by_number) != NULL;
 }
 
+static uint32_t count_groups_below(const struct tool_directory *directory, uint64_t least)
+{
+	return QR_BISECT(g, directory->group_count, directory->groups[g] < least);
+}
+
 bool tool_directories_next_group(const struct tool_directory *directories, uint32_t count,
 				 uint64_t least, qr_group *ret_group)
 {
 	bool is_found = false;
 
 	for (const struct tool_directory *one = directories; one != directories + count; one++) {
-		uint32_t at = QR_BISECT(g, one->group_count, one->groups[g] < least);
+		uint32_t at = count_groups_below(one, least);
 
 		if (at < one->group_count && (!is_found || one->groups[at] < *ret_group)) {
 			*ret_group = one->groups[at];

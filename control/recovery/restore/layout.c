@@ -215,7 +215,7 @@ enum qr_error tool_layout_check_file(struct restore *restore)
 void tool_layout_remove(int folder)
 {
 	static const char *const names[] = {"roster", "roster-2", STORE_POLICY_FILE,
-					    STORE_POLICY_FILE "-2", STORE_POLICY_AWAITED_FILE};
+					    (STORE_POLICY_FILE "-2"), STORE_POLICY_AWAITED_FILE};
 
 	for (size_t n = 0; n < sizeof(names) / sizeof(names[0]); n++)
 		(void)unlinkat(folder, names[n], 0);

@@ -65,7 +65,8 @@ void dp_give_up_tick(struct dp_core *core, struct dp_group *group)
 {
 	qr_nodes self = qr_nodes_of(core->config.node);
 
-	if (group->loss.is_given_up && dp_give_up_awaited(core, group) == self)
+	if (group->loss.is_given_up && dp_give_up_awaited(core, group) == self) {
 		group->loss.is_given_up =
 			dp_give_up(core, group, self, group->status->last) != QR_OK;
+	}
 }

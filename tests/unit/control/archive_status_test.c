@@ -52,7 +52,7 @@ static void expect_node(enum wire_disk disk, const char *state, uint32_t failure
 {
 	json_t *status;
 
-	cluster.members[0].delays.disk = disk;
+	cluster.members[0].delays.disk = (uint8_t)disk;
 	status = ctl_archive_status_json(&(struct ctl_daemon){.node = 1});
 	assert_string_equal(
 		ctl_json_word(json_array_get(json_object_get(status, "nodes"), 0), "state"), state);

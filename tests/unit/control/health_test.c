@@ -469,9 +469,10 @@ static void expect_warning(const char *part)
 static void a_dead_daemon_is_named_where_daemons_are_used(void **state)
 {
 	(void)state;
-	for (unsigned i = 0; i < NODES; i++)
+	for (unsigned i = 0; i < NODES; i++) {
 		cluster.members[i].level =
 			(struct wire_level){WIRE_LEVEL_NEWEST, WIRE_LEVEL_NEWEST, 0};
+	}
 	expect_warning("");
 	cluster.members[0].level.daemon = WIRE_LEVEL_NEWEST;
 	expect_warning("DAEMON DOWN: no control daemon reports to node 2,3");

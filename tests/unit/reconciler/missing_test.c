@@ -16,7 +16,7 @@
 #define NODES 3
 #define NAMES 3
 #define STEPS 60
-#define ROWS_MAX (3 * STEPS)
+#define ROWS_MAX ((size_t)3 * STEPS)
 #define SEEDS 60
 #define FIRST CTL_STATE_GROUP_FIRST
 

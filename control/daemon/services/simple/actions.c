@@ -323,7 +323,7 @@ const struct ctl_resource ctl_simple_reply = CTL_RESOURCE("SimpleReply", REPLY);
 
 void ctl_simple_call_wrapped(const struct ctl_http_call *call)
 {
-	struct ctl_proxy_reply reply;
+	struct ctl_proxy_reply reply = {0};
 	struct qr_span body;
 	bool is_text;
 
