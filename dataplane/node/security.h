@@ -14,7 +14,8 @@ struct dp_security {
 	uint64_t version; /* rises, from 1 */
 	struct seal_keyring ring;
 	struct seal_policy policy;
-	bool seals_to_peers; /* even in SEAL_MODE_OFF, because a restored peer may take nothing else */
+	/* even in SEAL_MODE_OFF, because a restored peer may take nothing else */
+	bool seals_to_peers;
 	struct qr_limiter *limiter; /* that all cores of the node share; NULL: no quota applies */
 	uint64_t certificate_expiry_s; /* only reported: see struct wire_health */
 };

@@ -85,23 +85,6 @@ static enum qr_error choose(int folder, const struct io_copies *kind, struct io_
 	return *ret_chosen == IO_COPIES ? worst : QR_OK;
 }
 
-enum qr_error io_overwrite(int folder, const char *name, struct qr_span bytes,
-			   struct store_problem *problem)
-{
-	int fd = openat(folder, name, O_WRONLY | O_CLOEXEC);
-	bool is_written;
-	int failed;
-
-	if (fd < 0)
-		return io_told(problem, name, errno);
-	errno = ENOSPC; /* for a short write */
-	is_written = pwrite(fd, bytes.data, bytes.size_bytes, 0) == (ssize_t)bytes.size_bytes &&
-		     ftruncate(fd, (off_t)bytes.size_bytes) == 0 && fsync(fd) == 0;
-	failed = errno;
-	(void)close(fd);
-	return is_written ? QR_OK : io_told(problem, name, failed);
-}
-
 /** Allocate space for both files without changing their lengths. Returns false if that fails. */
 static bool allocate_all(int folder, const struct io_copies *kind, size_t size_bytes)
 {

@@ -118,6 +118,23 @@ void store_snapshot_name(char *name, uint32_t number)
 	(void)snprintf(name, STORE_NAME_BYTES, SNAPSHOT_PREFIX "%u", number);
 }
 
+enum qr_error io_overwrite(int folder, const char *name, struct qr_span bytes,
+			   struct store_problem *problem)
+{
+	int fd = openat(folder, name, O_WRONLY | O_CLOEXEC);
+	bool is_written;
+	int failed;
+
+	if (fd < 0)
+		return io_told(problem, name, errno);
+	errno = ENOSPC; /* for a short write */
+	is_written = pwrite(fd, bytes.data, bytes.size_bytes, 0) == (ssize_t)bytes.size_bytes &&
+		     ftruncate(fd, (off_t)bytes.size_bytes) == 0 && fsync(fd) == 0;
+	failed = errno;
+	(void)close(fd);
+	return is_written ? QR_OK : io_told(problem, name, failed);
+}
+
 enum qr_error io_write_beside(int folder, const char *name, struct qr_span bytes,
 			      struct store_problem *problem)
 {

@@ -9,7 +9,9 @@
 
 #include "storage/io/io.h"
 
-/** It writes nothing. If no level is stored, returns 1 for a directory with logs, and otherwise 0. */
+/**
+ * It writes nothing. If no level is stored, returns 1 for a directory with logs, and otherwise 0.
+ */
 uint8_t store_level_load(const struct store_directory *directory);
 /** Durability: on stable media when this returns QR_OK. Errors: QR_NO_SPACE, QR_IO. */
 QR_MUST_USE enum qr_error store_level_save(struct store_directory *directory, uint8_t level,

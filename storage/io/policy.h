@@ -31,7 +31,9 @@ QR_MUST_USE enum qr_error store_policy_load(struct store_directory *directory,
 /** The same without writing, also beside a running node. */
 QR_MUST_USE enum qr_error store_policy_read(int folder, struct store_policy *ret_policy,
 					    struct store_problem *ret_problem);
-/** True if the directory was restored from a source without a mode. A stored policy overrides this. */
+/**
+ * True if the directory was restored from a source without a mode. A stored policy overrides this.
+ */
 bool store_policy_is_awaited(int folder);
 /**
  * Durability: on stable media when this returns QR_OK. Errors: QR_NO_SPACE: the next start finds

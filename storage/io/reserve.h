@@ -7,8 +7,8 @@
 struct store_io;
 
 /**
- * Ask that the large compacted logs leave so much free. Returns the headroom that now applies, or 0.
- * Context: the ring's thread.
+ * Ask that the large compacted logs leave so much free. Returns the headroom that now applies, or
+ * 0. Context: the ring's thread.
  */
 uint64_t store_io_keep_free(struct store_io *io, uint64_t size_bytes);
 

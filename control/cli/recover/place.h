@@ -25,7 +25,9 @@ bool ctl_place_open(struct ctl_place *place, const struct dp_node_config *node);
 void ctl_place_close(struct ctl_place *place);
 /** True if a node has opened the directory, or a restore has filled it. */
 bool ctl_place_has_identity(const struct ctl_place *place);
-/** Prepare `work`. With `continues`, it keeps an unfinished restore unless the node has run since. */
+/**
+ * Prepare `work`. With `continues`, it keeps an unfinished restore unless the node has run since.
+ */
 bool ctl_place_begin(struct ctl_place *place, bool continues);
 /** Make `fresh` an empty directory whose node founds no log, as with --lost-data. */
 bool ctl_place_declare_lost(const struct ctl_place *place);

@@ -118,7 +118,9 @@ static bool note_log(const struct ctl_state *state, struct ctl_past_log *past)
 		return false;
 	past->settings = log->settings;
 	past->partitions = log->partition_count;
-	/* A move adds a host for a while, so only the voters show that a log has gained replicas. */
+	/*
+	 * A move adds a host for a while, so only the voters show that a log has gained replicas.
+	 */
 	past->replicas = (uint32_t)qr_earlier(qr_nodes_count(log->partitions[0].founders),
 					      qr_nodes_count(log->partitions[0].hosts));
 	json_decref(past->properties);

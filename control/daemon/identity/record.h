@@ -67,7 +67,9 @@ const char *ctl_identity_about(const char *type);
 /** A record of one of these types. False: it was refused. */
 bool ctl_identity_apply(struct ctl_identity *identity, const struct ctl_identity_record *record,
 			struct ctl_identity_outcome *outcome);
-/** After a restore: void all tokens, tickets and logins, also those that the lost records issued. */
+/**
+ * After a restore: void all tokens, tickets and logins, also those that the lost records issued.
+ */
 void ctl_identity_revoke_lost(struct ctl_identity *identity, uint64_t offset, uint64_t at_ms);
 /**
  * Put "(hidden)" in the place of the secrets among the `args` of a whole record, as it stands in

@@ -337,7 +337,9 @@ struct ctl_missing ctl_missing_find(const struct ctl_state *state,
 	find_unknown(&search);
 	found.lacks_timeline =
 		search.has_revisions && !ctl_state_knows_timeline(state, node->timeline);
-	/* Neither a timeline nor a revision of 0 shows its age, so only the newest layout counts. */
+	/*
+	 * Neither a timeline nor a revision of 0 shows its age, so only the newest layout counts.
+	 */
 	if (!search.has_revisions || !node->is_newest)
 		return found;
 	if (found.lacks_timeline) {

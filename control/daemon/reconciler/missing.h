@@ -18,7 +18,8 @@ struct ctl_node_layout {
 };
 
 struct ctl_missing {
-	json_t *records; /* [type, arguments] each, in order; more may follow once they are applied */
+	/* [type, arguments] each, in order; more may follow once they are applied */
+	json_t *records;
 	/* Logs lack revisions, and the node agrees with the state: cluster.upgrade is safe. */
 	bool may_upgrade;
 	bool lacks_timeline; /* the state does not know the node's, which may be older or newer */

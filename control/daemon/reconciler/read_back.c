@@ -54,7 +54,9 @@ static struct ctl_missing find(struct ctl_read_back *read_back, const struct ctl
 	node.is_newest = picture->cluster->version <= layout;
 	state = ctl_ledger_lock(daemon->ledger);
 	missing = ctl_missing_find(state, &node);
-	/* A version would make an old timeline the newest, and adopting it turns the archive off. */
+	/*
+	 * A version would make an old timeline the newest, and adopting it turns the archive off.
+	 */
 	read_back->may_publish = node.is_newest ||
 				 (!is_ahead(picture->cluster->version, state) &&
 				  json_array_size(missing.records) == 0 && !missing.lacks_timeline);

@@ -102,7 +102,9 @@ static bool fetch_listing(struct ctl_reconciler *reconciler, struct ctl_reconcil
 	return whole;
 }
 
-/* All pages of `layout deleted`, which release 0.5.0 refuses. Returns false if the node is silent. */
+/*
+ * All pages of `layout deleted`, which release 0.5.0 refuses. Returns false if the node is silent.
+ */
 static bool fetch_closed(struct ctl_reconciler *reconciler)
 {
 	struct dp_lines_layout *page = ctl_heap_take(1, sizeof(*page));

@@ -1,6 +1,6 @@
 /*
- * quorate-log backup: the logs of one node as one stream (docs/formats/backup.md). The node may run:
- * nothing is written, and nothing locked.
+ * quorate-log backup: the logs of one node as one stream (docs/formats/backup.md). The node may
+ * run: nothing is written, and nothing locked.
  *
  * An entry counts as committed if it is settled, if a sound entry behind it in the same chain says
  * so, or if its stopped node is the only voter. Later entries may have been acknowledged, but may
@@ -405,7 +405,9 @@ static int conclude(const struct tool_options *options)
 
 /* ---- all of it ---- */
 
-/** A log that was created during the backup is not missing from it, and nor is an unwanted group. */
+/**
+ * A log that was created during the backup is not missing from it, and nor is an unwanted group.
+ */
 static bool is_row_wanted(const void *context, qr_group group)
 {
 	const struct tool_options *options = context;

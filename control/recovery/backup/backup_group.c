@@ -438,7 +438,9 @@ static enum tool_shortfall judge_stopped(const struct tool_backup *backup,
 								 : TOOL_SHORT_TAIL;
 }
 
-/** The committed entries are written. Find what the copy may lack, and add a stopped node's tail. */
+/**
+ * The committed entries are written. Find what the copy may lack, and add a stopped node's tail.
+ */
 static void write_tail(struct tool_backup *backup, const struct tool_source *source,
 		       struct archive_buffer *held)
 {

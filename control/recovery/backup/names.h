@@ -30,7 +30,8 @@ struct tool_names {
 
 /**
  * `quorate` passes the configured logs in QUORATE_NAMES, as
- * "CLUSTER:LOG=FIRST+PARTITIONS:REPLICAS:STANDBY:SETTING:...,...". Zeros at a log's end are omitted.
+ * "CLUSTER:LOG=FIRST+PARTITIONS:REPLICAS:STANDBY:SETTING:...,...". Zeros at a log's end are
+ * omitted.
  * @param folder  a data directory, or -1.
  */
 void tool_names_init(struct tool_names *ret_names, int folder, uint64_t cluster);

@@ -2,10 +2,10 @@
  * Decides where each log of the backups ends, and whether acknowledged entries may lie beyond that.
  *
  * A stopped node's backup carries its tail: the entries that the node did not know to be committed.
- * A tail may have been acknowledged, or may have lost an election. The backups of an election quorum
- * decide that as an election would (Raft §5.4.1): the log that reaches furthest has every committed
- * entry, and its node could have led and committed the rest. Without a quorum the tail is dropped,
- * unless the operator declares the other nodes lost (--members).
+ * A tail may have been acknowledged, or may have lost an election. The backups of an election
+ * quorum decide that as an election would (Raft §5.4.1): the log that reaches furthest has every
+ * committed entry, and its node could have led and committed the rest. Without a quorum the tail is
+ * dropped, unless the operator declares the other nodes lost (--members).
  */
 #include "control/recovery/backup/backup.h"
 #include "control/recovery/backup/members.h"

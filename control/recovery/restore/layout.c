@@ -55,7 +55,9 @@ enum qr_error tool_layout_take(struct restore *restore, const struct store_backu
 {
 	struct tool_layout *layout = &restore->layout;
 	const struct qr_span roster = {bytes + STORE_BACKUP_BLOCK_BYTES, item->roster_bytes};
-	/* A survivor keeps its own sections. Otherwise the newest backup has the values in force. */
+	/*
+	 * A survivor keeps its own sections. Otherwise the newest backup has the values in force.
+	 */
 	bool is_own = restore->options->survivor != NULL && layout->node == restore->options->node;
 	uint64_t rank = is_own ? UINT64_MAX : restore->begun_ns[restore->backup];
 
@@ -187,7 +189,9 @@ enum qr_error tool_layout_check_file(struct restore *restore)
 	const struct tool_layout *layout = &restore->layout;
 	bool is_less = false;
 
-	/* The check of a backup does not concern this machine's file, unless `recover` rehearses. */
+	/*
+	 * The check of a backup does not concern this machine's file, unless `recover` rehearses.
+	 */
 	if (layout->sections.size_bytes == 0 || options->group_given ||
 	    (options->check && options->known == 0))
 		return QR_OK;

@@ -43,7 +43,9 @@ void tool_layout_remove(int folder);
 void tool_hosts_place(struct restore *restore);
 /** True if tool_hosts_begin_missing will write the group. */
 bool tool_hosts_is_missing(const struct restore *restore, qr_group group);
-/** Write a log without records for each partition that no backup has. Errors: QR_NO_SPACE, QR_IO. */
+/**
+ * Write a log without records for each partition that no backup has. Errors: QR_NO_SPACE, QR_IO.
+ */
 QR_MUST_USE enum qr_error tool_hosts_begin_missing(struct restore *restore);
 
 #endif

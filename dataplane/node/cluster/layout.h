@@ -19,8 +19,9 @@ struct dp_layout {
 	/* Whenever the count rises, core 0 fetches these peers' texts, whatever their versions. */
 	qr_nodes wanted;
 	uint64_t wanted_count;
-	bool lacks_roster; /* at its start, the node had no list of the logs that commands created */
-	bool began_empty;  /* and it may have had one before */
+	/* at its start, the node had no list of the logs that commands created */
+	bool lacks_roster;
+	bool began_empty; /* and it may have had one before */
 };
 
 /** The text in the inbox. */

@@ -3,8 +3,8 @@
  * their disks, or miss the confirmation. Only core 0 talks to peers.
  *
  * A peer that is older than the previous release, or than the confirmed level, is *outdated*. It
- * would break rules that it does not know. So from its first heartbeat or vote on, the groups ignore
- * it as if it were down.
+ * would break rules that it does not know. So from its first heartbeat or vote on, the groups
+ * ignore it as if it were down.
  *
  * A crash forgets what the main thread has not stored yet (dataplane/lcore/level.c).
  */
@@ -104,9 +104,13 @@ void dp_level_tell(struct dp_core *core, const struct dp_peer *peer)
 /** True if this node and all its peers have begun with empty directories. */
 static bool is_cluster_new(const struct dp_core *core)
 {
+	qr_nodes peers = 0;
+
+	for (uint32_t p = 0; p < core->peer_count; p++)
+		peers |= qr_nodes_of(core->peers[p].config.node);
 	return core->published->level.confirmed == WIRE_LEVEL_UNKNOWN &&
 	       core->cluster.levels.learned == WIRE_LEVEL_UNKNOWN &&
-	       (dp_core_peers(core) & ~core->cluster.levels.empty) == 0;
+	       (peers & ~qr_nodes_of(0) & ~core->cluster.levels.empty) == 0;
 }
 
 bool dp_level_receive(struct dp_core *core, const struct dp_peer *peer,

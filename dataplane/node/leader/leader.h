@@ -137,8 +137,16 @@ QR_MUST_USE enum qr_error dp_close_await_archive(const struct dp_core *core, str
 
 /* ---- undecided.c ---- */
 
+#define DP_UNDECIDED_LOOK_NS (50 * QR_MS)
+
 /** The group leads, and has parts of transactions. */
-void dp_undecided_note(struct dp_core *core, struct dp_group *group);
+static inline void dp_undecided_note(struct dp_core *core, struct dp_group *group)
+{
+	dp_group_mark(group, DP_MARK_PARTS);
+	core->leaders.undecided_at_ns =
+		qr_earlier(core->leaders.undecided_at_ns, core->now_ns + DP_UNDECIDED_LOOK_NS);
+}
+
 void dp_undecided_turn(struct dp_core *core);
 /** A part that has long waited for the vote or the verdict of a deleted partition, or NULL. */
 struct dp_transaction *dp_undecided_find_blocked(const struct dp_core *core,

@@ -10,15 +10,6 @@
 
 #define PATIENCE_NS (400 * QR_MS) /* for a live transactor to finish its work */
 #define BLOCKED_NS (3000 * QR_MS) /* for a resolver to find the proof that a partition was closed */
-#define LOOK_NS (50 * QR_MS)
-
-void dp_undecided_note(struct dp_core *core, struct dp_group *group)
-{
-	dp_group_mark(group, DP_MARK_PARTS);
-	core->leaders.undecided_at_ns =
-		qr_earlier(core->leaders.undecided_at_ns, core->now_ns + LOOK_NS);
-}
-
 /** True if a fence has ended the session that brought the part's records. */
 static bool is_fenced_off(const struct dp_partition_state *state, const struct dp_transaction *part)
 {
