@@ -6,6 +6,7 @@ import contextlib
 import json
 import os
 import shutil
+import threading
 
 import services
 import smalldisk
@@ -145,8 +146,17 @@ def cluster_on_images():
         yield daemons, disks
 
 
-def lock_up(daemons, disks):
-    """Fill the disks to the last byte, and make ordinary changes at all daemons until they are refused."""
+@contextlib.contextmanager
+def locked_up(daemons, disks):
+    """Keep the disks full, although the nodes pack and shrink their logs. Enters once all daemons refuse ordinary changes."""
+    done = threading.Event()
+
+    def keep_full():
+        while not done.wait(0.01):
+            for disk in disks:
+                if disk.free_bytes() != 0:
+                    disk.fill_to_the_last_byte()
+
     def change_until_refused(number):
         api = daemons.api(1 + number % 3)
         for _ in range(3000):
@@ -156,8 +166,14 @@ def lock_up(daemons, disks):
         return None
     for disk in disks:
         disk.fill_to_the_last_byte()
-    with concurrent.futures.ThreadPoolExecutor(6) as pool:
-        equal(set(pool.map(change_until_refused, range(6))), {"no-room"}, "the problems")
+    with concurrent.futures.ThreadPoolExecutor(7) as pool:
+        filler = pool.submit(keep_full)
+        try:
+            equal(set(pool.map(change_until_refused, range(6))), {"no-room"}, "the problems")
+            yield
+        finally:
+            done.set()
+        filler.result()
 
 
 def full_disks_can_be_freed():
@@ -168,13 +184,13 @@ def full_disks_can_be_freed():
             if command[1] == "big":  # not earlier: the first change must find nodes that never changed their rosters
                 wait_for(lambda: nodes.quorate("log", "create", "big", check=False).returncode == 0, PATIENCE_S, "a new log")
             nodes.quorate("append", command[1], input=(b"x" * 60000 + b"\n") * 350)
-            lock_up(daemons, disks)
-            end = nodes.end(LOG)
-            for _ in range(10):
-                check(b"log delete" in nodes.quorate("node", "balance", "off", check=False).stderr, "no advice")
-            equal(nodes.end(LOG), end, "the end of the control log")
-            refused = nodes.quorate("append", LOG, "--timeout", "1", input=b"ordinary\n", check=False)
-            check(b"no space" in refused.stderr, repr(refused))
+            with locked_up(daemons, disks):
+                end = nodes.end(LOG)
+                for _ in range(10):
+                    check(b"log delete" in nodes.quorate("node", "balance", "off", check=False).stderr, "no advice")
+                equal(nodes.end(LOG), end, "the end of the control log")
+                refused = nodes.quorate("append", LOG, "--timeout", "1", input=b"ordinary\n", check=False)
+                check(b"no space" in refused.stderr, repr(refused))
             leader = nodes.leader(LOG)  # a new leader needs the reserve too, and a new daemon needs a session
             daemons.close()
             nodes.kill(leader)
@@ -195,10 +211,10 @@ def full_disks_take_a_trim():
         nodes.quorate("log", "create", "big")
         for _ in range(10):  # A replica skips a snapshot while it is writing the previous one.
             nodes.quorate("append", "big", input=line * 50)
-        lock_up(daemons, disks)
-        refused = nodes.quorate("append", "big", "--timeout", "2", input=line * 300, check=False)
-        check(b"no space" in refused.stderr, repr(refused))
-        check(nodes.quorate(*growth, check=False).returncode != 0, "a log has grown on full disks")
+        with locked_up(daemons, disks):
+            refused = nodes.quorate("append", "big", "--timeout", "2", input=line * 300, check=False)
+            check(b"no space" in refused.stderr, repr(refused))
+            check(nodes.quorate(*growth, check=False).returncode != 0, "a log has grown on full disks")
         wait_for(lambda: nodes.quorate("log", "trim", "big", "--before", "490", "--yes", check=False).returncode == 0, PATIENCE_S, "the trim")
         wait_for(lambda: nodes.quorate(*growth, check=False).returncode == 0, PATIENCE_S, "the growth")
         nodes.quorate("append", "big/1", input=b"added\n")
