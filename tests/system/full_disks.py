@@ -97,10 +97,11 @@ def large_base(_):
 
 def large_live_data(_):
   """A compacted partition that lacks the room for its next round stops alone: other logs, also small compacted ones, use the free space"""
-  with on_small_disks(1, 256) as (nodes, _, (disk,)):
+  with on_small_disks(1, 256) as (nodes, daemons, (disk,)):
     nodes.quorate("log", "create", "plain")
     for log in ("large", "small"):
       nodes.quorate("log", "create", log, "--compaction", "on")
+    daemons.close()  # A round would be using the room that this test measures.
 
     def table(number, count):
       return b"".join(b"%d-%d:%s\n" % (number, *pair) for pair in enumerate(noise(count).splitlines()))
