@@ -6,7 +6,6 @@ import glob
 import os
 import pathlib
 import shutil
-import shutil
 import subprocess
 import time
 
