@@ -212,7 +212,7 @@ def two_snapshots_apart():
       early = [back_up(nodes, group) for group in (ELECTION, SNAPSHOTS, OUTPUTS)]
       for command in ("second", "third"):
         save(machine, command)
-      wait_for(lambda: b"entries 1 to" not in nodes.quorate("restore", "--check", back_up(nodes, COMMANDS)).stdout, 60, "the trim")
+      wait_for(lambda: b"entries 1 to" not in nodes.quorate("restore", "--check", "--cut=none", back_up(nodes, COMMANDS)).stdout, 60, "the trim")
     done = nodes.quorate("restore", "--check", "--cut=whole", *early, back_up(nodes, COMMANDS), check=False)
     check(done.returncode == 1 and b"TORN" in done.stdout + done.stderr, f"the check said {done.stdout}")
 
