@@ -159,7 +159,8 @@ def live_backups():
       for number in range(ROUNDS // 2):
         node, count = number % 3 + 1, load.count_at(time.time())
         nodes.wait_caught_up(node, "machine", 1)
-        nodes.quorate_log("backup", nodes.data(node), "-o", path := f"{nodes.directory}/backup-{number}")
+        # The machine's trims may keep overtaking the backup. The restore below must be whole all the same.
+        nodes.quorate_log("backup", nodes.data(node), "--incomplete", "-o", path := f"{nodes.directory}/backup-{number}")
         backups[path] = count
     nodes.kill_all()
     for path, count in backups.items():
