@@ -3,7 +3,7 @@ project('quorate', 'c',
   license: 'Apache-2.0',
   meson_version: '>=0.61.2',
   default_options: [
-    'c_std=gnu17',
+    'c_std=gnu2x',
     'buildtype=debugoptimized',
     'warning_level=2',
   ],
