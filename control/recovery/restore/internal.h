@@ -1,4 +1,4 @@
-/* The state of one restore, which restore.c shares with archived.c and losses.c. */
+/* The state of one restore, which the files of this folder share. */
 #ifndef CTL_RECOVERY_RESTORE_INTERNAL_H
 #define CTL_RECOVERY_RESTORE_INTERNAL_H
 
@@ -75,14 +75,20 @@ struct restore {
 	struct store_problem problem;
 };
 
-/* ---- restore.c ---- */
+/* ---- logs.c ---- */
 
 /** Insert a group's copy, and fill in all that does not depend on its items. */
 void tool_restore_add_copy(struct restore *restore, uint32_t at, const struct copy *like);
 /** Take the source's next item. */
 QR_MUST_USE enum qr_error tool_restore_take(struct restore *restore, struct store_backup_item *item,
 					    uint8_t *bytes);
+/** Read the source, cut the logs, and finish their files. @param folder  for a temporary file. */
+QR_MUST_USE enum qr_error tool_restore_logs(struct restore *restore, const char *folder);
 
+/* ---- directory.c ---- */
+
+/** Restore into `path`. After a failure it is empty again, unless `can_continue` is set. */
+QR_MUST_USE enum qr_error tool_restore_directory(struct restore *restore, const char *path);
 /** Write a file durably. Errors: QR_IO. */
 QR_MUST_USE enum qr_error tool_restore_write_text(struct restore *restore, int folder,
 						  const char *name, const void *text,
