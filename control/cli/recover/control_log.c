@@ -1,0 +1,103 @@
+/* `quorate recover --control-log` replaces a stopped node's control log, and no other log. */
+#include "control/cli/recover/recovery.h"
+#include "control/cli/terminal/confirm.h"
+#include "control/shared/base/units.h"
+
+/** Sets the ask's context if its node follows a leader of the control log, or is that leader. */
+static void take_control_row(struct dp_ask *ask, const struct dp_answer *answer)
+{
+	struct wire_rows rows = wire_rows_over(answer->status.rows);
+	struct wire_replica_row row;
+
+	ask->done = true;
+	if (wire_next_replica_row(&rows, &row) && row.status.group == 0 && row.status.leader != 0)
+		ask->context = ask;
+}
+
+/**
+ * With `voters`, the control log begins again with those. Without, this node's replica is emptied
+ * for its leader to fill.
+ */
+static bool run_control_tool(struct ctl_recovery *recovery, qr_nodes voters, bool only_checks)
+{
+	const struct dp_config *config = recovery->target->config;
+
+	ctl_recovery_begin_command(recovery, "restore-control");
+	ctl_recovery_add(recovery, "--node=%u", recovery->node->node);
+	ctl_recovery_add(recovery, "--segment=%llu", (unsigned long long)config->segment_bytes);
+	ctl_recovery_add(recovery, "--stride=%llu", (unsigned long long)config->stride_bytes);
+	ctl_recovery_add_option(recovery, "cluster", config->cluster);
+	ctl_recovery_add_option(recovery, "members",
+				voters != 0 ? ctl_units_nodes(voters).text : NULL);
+	ctl_recovery_add_option(recovery, "archive-key", recovery->choices->key);
+	ctl_recovery_add_option(recovery, "output", only_checks ? NULL : recovery->place.aside);
+	ctl_recovery_add_flag(recovery, "check", only_checks);
+	ctl_recovery_add(recovery, "--");
+	ctl_recovery_add(recovery, "%s", recovery->place.data);
+	if (recovery->choices->directory_count != 0)
+		ctl_recovery_add(recovery, "%s", recovery->choices->directories[0]);
+	return ctl_recovery_run_command(recovery);
+}
+
+/** Print what the recovery would do. Returns false after printing why it is refused. */
+static bool plan_control_log(struct ctl_recovery *recovery, qr_nodes *ret_voters)
+{
+	const struct ctl_target *target = recovery->target;
+	struct dp_ask asks[CTL_TARGET_NODES_MAX];
+	qr_node witness = 0;
+
+	if (target->config->control_nodes == 0) {
+		ctl_complain("%s has no [control] nodes, so there is no control log",
+			     target->config->source);
+		return false;
+	}
+	if (!ctl_place_has_identity(&recovery->place)) {
+		ctl_complain("%s is empty: mount its disk, or recover the other nodes and then "
+			     "start this one, which they fill",
+			     recovery->place.data);
+		return false;
+	}
+	if (!ctl_recovery_ask_nodes(recovery, qr_nodes_of(recovery->node->node), asks,
+				    take_control_row))
+		return false;
+	for (uint32_t i = 0; i < target->node_count; i++)
+		witness = asks[i].context != NULL ? asks[i].node : witness;
+	*ret_voters = witness == 0 ? target->config->control_nodes : 0;
+	if (witness == 0) {
+		(void)printf("The control log's voters will be those of [control] nodes: %s.\n",
+			     ctl_units_nodes(*ret_voters).text);
+		return run_control_tool(recovery, *ret_voters, true);
+	}
+	if (recovery->choices->directory_count != 0) {
+		ctl_complain("the control log works on node %u: stop all nodes to replace it, or "
+			     "name no backup to let this node copy it",
+			     witness);
+		return false;
+	}
+	(void)printf("The control log works on node %u, so it stays. This node abandons its own "
+		     "replica, and copies that one.\n",
+		     witness);
+	return true;
+}
+
+bool ctl_recover_control_log(struct ctl_recovery *recovery)
+{
+	qr_nodes voters;
+
+	if (!plan_control_log(recovery, &voters))
+		return false;
+	if (recovery->arguments->dry_run) {
+		(void)printf("Dry run: node %u is unchanged.\n", recovery->node->node);
+		return true;
+	}
+	if (!recovery->arguments->yes && !ctl_confirm_can()) {
+		ctl_complain("nothing was changed: accept this with --yes");
+		return false;
+	}
+	if (!(recovery->arguments->yes || ctl_confirm(NULL, "Replace the control log? [y/N] ")) ||
+	    !ctl_place_hand_over(&recovery->place) || !run_control_tool(recovery, voters, false))
+		return false;
+	ctl_recovery_print_next_steps(
+		recovery, voters != 0 ? "once the command has run on all machines" : "now");
+	return true;
+}

@@ -1,0 +1,253 @@
+/*
+ * Rebuilds all of a node's data. quorate-log restores into a work folder, whose contents then
+ * replace the node's (place.c). The command prints what would be lost before the operator confirms,
+ * and nothing changes until then.
+ */
+#include "control/cli/recover/exchange.h"
+#include "control/cli/recover/recovery.h"
+#include "control/cli/terminal/confirm.h"
+#include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
+
+#include "consensus/base/assert.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/** The cluster's key encrypts what survivors exchange. Returns NULL if it has none. */
+static const char *cluster_key(const struct ctl_recovery *recovery)
+{
+	const char *path = recovery->target->config->security_key;
+
+	QR_ASSERT(path != NULL);
+	return access(path, F_OK) == 0 ? path : NULL;
+}
+
+/** The caller adds the source. */
+static void begin_restore(struct ctl_recovery *recovery, bool only_checks)
+{
+	const struct own_arguments *choices = recovery->choices;
+
+	ctl_recovery_begin_command(recovery, "restore");
+	ctl_recovery_add(recovery, "--node=%u", recovery->node->node);
+	ctl_recovery_add_option(recovery, "cluster", recovery->target->config->cluster);
+	ctl_recovery_add_option(recovery, "cut", choices->cut);
+	ctl_recovery_add_flag(recovery, "incomplete", choices->is_incomplete);
+	ctl_recovery_add_flag(recovery, "trial", choices->is_trial);
+	ctl_recovery_add_flag(recovery, "check", only_checks);
+}
+
+static bool restore(struct ctl_recovery *recovery)
+{
+	const struct ctl_arguments *arguments = recovery->arguments;
+	const struct own_arguments *choices = recovery->choices;
+	const struct dp_config *config = recovery->target->config;
+	char *credentials = ctl_target_bucket_credentials(config);
+	qr_nodes known = 0;
+
+	for (uint32_t i = 0; i < config->node_count; i++)
+		known |= qr_nodes_of(config->nodes[i].node);
+	begin_restore(recovery, arguments->dry_run);
+	ctl_recovery_add_option(recovery, "known", ctl_units_nodes(known).text);
+	ctl_recovery_add_option(recovery, "archive", choices->archive);
+	ctl_recovery_add_option(recovery, "archive-key", choices->key);
+	ctl_recovery_add_option(recovery, "timeline", choices->timeline);
+	if (choices->at_ns != 0)
+		ctl_recovery_add(recovery, "--at=%llu", (unsigned long long)choices->at_ns);
+	ctl_recovery_add_option(recovery, "credentials", credentials);
+	free(credentials);
+	ctl_recovery_add(recovery, "--");
+	for (size_t i = 0; i < arguments->own->directory_count; i++)
+		ctl_recovery_add(recovery, "%s", arguments->own->directories[i]);
+	if (!arguments->dry_run)
+		ctl_recovery_add(recovery, "%s", recovery->place.fresh);
+	return ctl_recovery_run_command(recovery);
+}
+
+/* ---- a lost majority ---- */
+
+/** A node that answers is not lost, and its cluster may be serving. */
+static bool are_others_silent(const struct ctl_recovery *recovery)
+{
+	const struct ctl_target *target = recovery->target;
+	struct dp_ask asks[CTL_TARGET_NODES_MAX];
+
+	if (!ctl_recovery_ask_nodes(recovery, recovery->choices->survivors, asks, NULL))
+		return false;
+	for (uint32_t i = 0; i < target->node_count; i++) {
+		if (asks[i].done && !qr_nodes_has(recovery->choices->survivors, asks[i].node)) {
+			ctl_complain(
+				"node %u runs: name it among the survivors if it has its data, "
+				"and stop it in either case",
+				asks[i].node);
+			return false;
+		}
+	}
+	return true;
+}
+
+static bool back_up(struct ctl_recovery *recovery, const struct ctl_exchange *exchange,
+		    const char *own)
+{
+	char *path = ctl_exchange_path(exchange, exchange->own);
+
+	ctl_recovery_begin_command(recovery, "backup");
+	ctl_recovery_add_flag(recovery, "majority-lost", true);
+	ctl_recovery_add_flag(recovery, "local-only", true); /* The cluster keeps its archive. */
+	ctl_recovery_add_flag(recovery, "up-to-damage", recovery->choices->accepts_damage);
+	ctl_recovery_add_option(recovery, "archive-key", cluster_key(recovery));
+	ctl_recovery_add_option(recovery, "output", path);
+	ctl_recovery_add(recovery, "--");
+	ctl_recovery_add(recovery, "%s", own);
+	free(path);
+	return ctl_recovery_run_command(recovery);
+}
+
+/** The options without which the survivors would end differently; to free(). */
+static char *print_shared_options(const struct ctl_recovery *recovery)
+{
+	const struct own_arguments *choices = recovery->choices;
+
+	return ctl_heap_print("--survivors %s%s%s%s%s", ctl_units_nodes(choices->survivors).text,
+			      choices->cut != NULL ? " --cut=" : "",
+			      choices->cut != NULL ? choices->cut : "",
+			      choices->is_incomplete ? " --incomplete" : "",
+			      recovery->arguments->dry_run ? " --dry-run" : "");
+}
+
+/** Even a dry run restores, because only that shows what each log loses. */
+static bool restore_survivors(struct ctl_recovery *recovery)
+{
+	char *own = ctl_place_find_own(&recovery->place, recovery->choices->survivors);
+	char *options = print_shared_options(recovery);
+	struct ctl_exchange exchange = {recovery->target->config, recovery->node->node,
+					recovery->choices->survivors, recovery->place.work,
+					.options = options};
+	bool is_done;
+
+	if (strcmp(own, recovery->place.data) != 0) {
+		ctl_complain("node %u is recovered already. If all survivors are, interrupt this "
+			     "command and start them. It now begins again from %s",
+			     exchange.own, own);
+	}
+	is_done = ctl_exchange_open(&exchange) && back_up(recovery, &exchange, own) &&
+		  ctl_exchange_run(&exchange);
+	ctl_exchange_close(&exchange);
+	if (is_done) {
+		begin_restore(recovery, false);
+		ctl_recovery_add_option(recovery, "archive-key", cluster_key(recovery));
+		ctl_recovery_add_option(recovery, "members",
+					ctl_units_nodes(exchange.survivors).text);
+		ctl_recovery_add_option(recovery, "survivor", own);
+		ctl_recovery_add(recovery, "--");
+		for (qr_nodes left = exchange.survivors; left != 0;) {
+			recovery->words[recovery->word_count++] =
+				ctl_exchange_path(&exchange, qr_nodes_take(&left));
+		}
+		ctl_recovery_add(recovery, "%s", recovery->place.fresh);
+		is_done = ctl_recovery_run_command(recovery);
+	}
+	free(options);
+	free(own);
+	return is_done;
+}
+
+/* ---- all of it ---- */
+
+static bool is_survivor(const struct ctl_recovery *recovery)
+{
+	return qr_nodes_has(recovery->choices->survivors, recovery->node->node);
+}
+
+static bool must_ask(const struct ctl_recovery *recovery)
+{
+	return recovery->place.has_logs && !recovery->arguments->yes &&
+	       !recovery->arguments->dry_run;
+}
+
+static bool may_begin(const struct ctl_recovery *recovery)
+{
+	const struct dp_config *config = recovery->target->config;
+	const struct ctl_place *place = &recovery->place;
+
+	for (qr_nodes left = recovery->choices->survivors; left != 0;) {
+		qr_node node = qr_nodes_take(&left);
+
+		if (dp_config_node(config, node) == NULL) {
+			ctl_complain(
+				"%s lacks [node %u]: copy that section from the node's own file",
+				config->source, node);
+			return false;
+		}
+	}
+	if (config->security_mode != SEAL_MODE_OFF && cluster_key(recovery) == NULL) {
+		ctl_complain("%s is missing: put your copy of the cluster's key file there",
+			     config->security_key);
+		return false;
+	}
+	if (is_survivor(recovery) && !place->has_logs) {
+		ctl_complain("%s has no logs: mount its disk, or leave node %u out of --survivors. "
+			     "If an earlier recovery has emptied it, see 'Undoing a recovery' "
+			     "in " QUORATE_DOCDIR "/operations/recovery.md",
+			     place->data, recovery->node->node);
+		return false;
+	}
+	if (must_ask(recovery) && !ctl_confirm_can()) {
+		ctl_complain("%s has logs: see with --dry-run what would be lost, and accept that "
+			     "with --yes",
+			     place->data);
+		return false;
+	}
+	return !is_survivor(recovery) || are_others_silent(recovery);
+}
+
+/** Fill the work folder, as far as the run needs it, and print what would be lost. */
+static bool prepare(struct ctl_recovery *recovery)
+{
+	bool has_source = recovery->choices->survivors == 0;
+	bool is_dry = recovery->arguments->dry_run;
+
+	if ((!is_dry || is_survivor(recovery)) && !ctl_place_begin(&recovery->place, has_source))
+		return false;
+	if (has_source || is_survivor(recovery)) {
+		if (!(has_source ? restore(recovery) : restore_survivors(recovery)))
+			return false;
+		(void)printf(
+			"Offsets and fencing epochs beyond the restored ends will be given out "
+			"again: reset what other systems have stored of them.\n");
+		return true;
+	}
+	(void)printf("Node %u is no survivor, so it starts empty: the records that only it has are "
+		     "lost.\n",
+		     recovery->node->node);
+	return is_dry || ctl_place_declare_lost(&recovery->place);
+}
+
+bool ctl_recover_node(struct ctl_recovery *recovery)
+{
+	struct ctl_place *place = &recovery->place;
+	bool is_prepared;
+
+	if (!may_begin(recovery))
+		return false;
+	is_prepared = prepare(recovery);
+	if (is_prepared && !recovery->arguments->dry_run &&
+	    (!must_ask(recovery) ||
+	     ctl_confirm(NULL, "Accept these losses, and move the old files in %s aside? [y/N] ",
+			 place->data))) {
+		if (!ctl_place_replace(place))
+			return false;
+		ctl_recovery_print_next_steps(
+			recovery, is_survivor(recovery)
+					  ? "once the command has finished on all survivors"
+					  : "now or later");
+		return true;
+	}
+	/* Only an unfinished restore of a source is worth keeping. */
+	if (is_survivor(recovery) || (is_prepared && !recovery->arguments->dry_run))
+		ctl_place_abandon(place);
+	if (is_prepared && recovery->arguments->dry_run)
+		(void)printf("Dry run: node %u is unchanged.\n", recovery->node->node);
+	return is_prepared && recovery->arguments->dry_run;
+}
