@@ -140,4 +140,21 @@ def restoring(context):
     equal(set(os.listdir(os.path.join(archive.directory, nodes.name))) - known, {archive.status()["timeline"]}, "new timelines")
 
 
-tap.run([refusals, enabling, timelines, rotation, dead_controller, lost_partition, restoring], archiving.running)
+def lost_first_writer(context):
+    """The only node that a new timeline has admitted dies, and the others begin another one"""
+    nodes, daemons, archive = context
+    daemons.stop(1)
+    daemons.stop(2)
+    old = archive.status()["timeline"]
+    with open(os.path.join(nodes.data(3), "restored"), "w", encoding="ascii") as file:
+        file.write("fedcba9876543211\n")
+    daemons.stop(3)
+    daemons.start(3)
+    wait_for(lambda: archive.status().get("timeline", old) != old and states(daemons, 3).get(3) == "ok", 60, "node 3 writes to a new timeline")
+    daemons.kill(3)
+    nodes.kill(3)
+    daemons.start(1, 2)
+    archive.wait_restorable()
+
+
+tap.run([refusals, enabling, timelines, rotation, dead_controller, lost_partition, restoring, lost_first_writer], archiving.running)

@@ -31,7 +31,8 @@
 #define UNREADABLE_NS (120 * QR_SECOND) /* so long a failed read shows in the status */
 #define HANG_NS (1800 * QR_SECOND)
 #define POINT_GRACE_NS (15 * QR_SECOND)
-#define EXTRA_ROUNDS_MAX 20 /* in an interval, for logs that are being deleted */
+#define ADMISSION_NS (10 * QR_SECOND) /* to wait while every admitted node is away */
+#define EXTRA_ROUNDS_MAX 20	      /* in an interval, for logs that are being deleted */
 
 struct ctl_archiver {
 	struct ctl_daemon *daemon;
@@ -45,6 +46,7 @@ struct ctl_archiver {
 	uint32_t extra_rounds;
 	struct ctl_archive_server server;
 	qr_ns reported_ns;
+	qr_ns stranded_ns;   /* since when no node could admit this one; 0: one can */
 	uint64_t listed_ns;  /* of the newest point, */
 	qr_ns point_seen_ns; /* and when that last changed, or a round failed */
 	struct ctl_thread thread;
@@ -169,6 +171,36 @@ static void admit_others(struct ctl_archiver *archiver)
 		report(archiver, own->has_result ? own->problem : NULL);
 }
 
+/** Begin a new timeline, unless another daemon has done so for the same cause. */
+static bool restart_timeline(const struct ctl_archiver *archiver, const char *cause_id)
+{
+	return strcmp(archiver->archive.restored, cause_id) == 0 ||
+	       submit(archiver, "archive.restart",
+		      json_pack("{s:s, s:s}", "restored", cause_id, "timeline",
+				ctl_archive_draw_id().text));
+}
+
+/** Only an admitted node admits others, so abandon a timeline whose admitted nodes are all gone. */
+static void abandon_if_stranded(struct ctl_archiver *archiver, const struct ctl_cluster *cluster)
+{
+	bool is_stranded = own_row(archiver)->node != 0 && !own_row(archiver)->is_admitted;
+
+	for (uint32_t m = 0; m < cluster->member_count; m++) {
+		const struct ctl_member *member = &cluster->members[m];
+
+		is_stranded &= ctl_cluster_present(member) == 0 ||
+			       !archiver->archive.nodes[member->endpoint.node].is_admitted;
+	}
+	if (!is_stranded) {
+		archiver->stranded_ns = 0;
+	} else if (archiver->stranded_ns == 0) {
+		archiver->stranded_ns = ctl_clock_now();
+	} else if (ctl_clock_now() - archiver->stranded_ns >= ADMISSION_NS &&
+		   restart_timeline(archiver, archiver->archive.timeline)) {
+		archiver->stranded_ns = 0;
+	}
+}
+
 /**
  * True if the node may write to the current timeline. Otherwise take the next step towards that.
  */
@@ -188,10 +220,7 @@ static bool join_timeline(struct ctl_archiver *archiver, bool was_restored)
 	if (was_restored) {
 		if (!read_id(archiver->restored_path, &id)) /* it marks a restore all the same */
 			id = (struct ctl_text){"ffffffffffffffff"};
-		if ((!is_on || strcmp(archive->restored, id.text) == 0 ||
-		     submit(archiver, "archive.restart",
-			    json_pack("{s:s, s:s}", "restored", id.text, "timeline",
-				      ctl_archive_draw_id().text))) &&
+		if ((!is_on || restart_timeline(archiver, id.text)) &&
 		    unlink(archiver->restored_path) != 0) {
 			ctl_complain("cannot remove %s: %s", archiver->restored_path,
 				     strerrordesc_np(errno));
@@ -420,6 +449,7 @@ static qr_ns try_round(struct ctl_archiver *archiver)
 		run_round(archiver, picture, started_ns);
 		pause_ns = 0;
 	}
+	abandon_if_stranded(archiver, picture->cluster);
 	ctl_watch_release(daemon->watch, picture);
 	return pause_ns;
 }
