@@ -38,8 +38,9 @@ enum qr_error dp_roster_check_places(const struct dp_host_roster *roster, qr_nod
 		    0) {
 			return dp_refuse(problem, QR_CONFIG,
 					 "node %u: log %s cannot be renamed, because commands have "
-					 "changed it: give [log %s] its old name again",
-					 node, saved->name, seed->name);
+					 "changed it: on all nodes, call its section [log %s] "
+					 "again, with renamed_from = %s",
+					 node, saved->name, saved->name, seed->name);
 		}
 		return dp_refuse(problem, QR_CONFIG,
 				 "node %u: [log %s] is in the position that log %s had, and would "
