@@ -267,6 +267,10 @@ def lose_control_log(operator):
   for node in site.members():
     site.erase(node, "group-00000000")
   rehearsal = rehearse(operator, site.members(), "--control-log", *files)
+  if not rehearsal.is_done and "name present nodes in [control] nodes" in rehearsal.warning:
+    site.file["control"]["nodes"] = ",".join(map(str, site.members()[:3]))
+    site.save()
+    rehearsal = rehearse(operator, site.members(), "--control-log", *files)
   if not rehearsal.is_done and "or none" in rehearsal.warning:
     rehearsal, files = rehearse(operator, site.members(), "--control-log"), ()
   require_done(operator.insist_together(on_each(site.members(), "--control-log", *files, *require_done(rehearsal).options)))

@@ -224,9 +224,11 @@ def mark(operator):
 
 # ---- the file ----
 
-def restart_all(operator):
-  operator.site.stop(operator.site.members(), is_crash=operator.chance(0.3))
-  operator.site.start(operator.site.members())
+def rename(operator, old, new):
+  site = operator.site
+  site.file[f"log {old}"]["renamed_from"] = old
+  site.file = {f"log {new}" if section == f"log {old}" else section: pairs for section, pairs in site.file.items()}
+  operator.model.logs[new] = operator.model.logs.pop(old)
 
 
 def edit_file(operator):
@@ -238,11 +240,14 @@ def edit_file(operator):
     log.retention_bytes = site.file[f"log {name}"]["retention_bytes"] = operator.random.choice([size for size in RETENTIONS if size != log.retention_bytes])
     log.expire(time.time())
   else:
-    site.file[f"log {name}"]["renamed_from"] = name
-    site.file = {f"log new{name}" if section == f"log {name}" else section: pairs for section, pairs in site.file.items()}
-    model.logs[f"new{name}"] = model.logs.pop(name)
+    rename(operator, name, f"new{name}")
   site.save()
-  restart_all(operator)
+  site.stop(site.members(), is_crash=operator.chance(0.3))
+  if advice := re.search(r"call its section \[log (\S+)] again, with renamed_from = (\S+)", site.start_nodes(site.members())):
+    site.stop(site.members())
+    rename(operator, advice[2], advice[1])
+    site.save()
+  site.start(site.members())
   append(operator)
 
 
