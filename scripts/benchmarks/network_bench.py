@@ -11,6 +11,7 @@ catch-up     On those links, lone appends to one log are timed alone, and while 
 overload     A producer offers four partitions 0.7 to 2 times what such a link of 20 Mbit/s can carry, or disks that nbdkit limits to 40 Mbit/s.
 """
 import contextlib
+import ctypes
 import os
 import statistics
 import subprocess
@@ -55,7 +56,7 @@ def timed(nodes: Cluster, far: list[str], arguments: list[str], source: IO[bytes
 
 def memory_file(content: bytes = b"") -> IO[bytes]:
   """A pipe to this script would be slower than the link, and would take one of the CPUs."""
-  file = os.fdopen(os.memfd_create("records"), "r+b")
+  file = os.fdopen(ctypes.CDLL(None).memfd_create(b"records", 0), "r+b")  # portable builds of Python lack os.memfd_create
   file.write(content)
   file.seek(0)
   return file

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Calls through a daemon, to instances that behave and to instances that do not."""
 
 import asyncio
@@ -14,7 +14,6 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -569,7 +568,6 @@ def early_answers(world):
 
 def websocket(world):
     """WebSocket passes both ways, with its subprotocol and its close code"""
-    sys.path.append("/usr/lib/python3/dist-packages")  # Debian's, where python3 is another build
     try:
         import websockets  # pylint: disable=import-outside-toplevel
     except ImportError as missing:
