@@ -15,7 +15,8 @@ custom_target('completion',
 # Debian's Python searches one directory for all versions below /usr, and one for each version elsewhere.
 python_version = '3'
 if get_option('prefix') != '/usr'
-  python_version = run_command('python3', '-c', 'import sys; print("%d.%d" % sys.version_info[:2])', check: true).stdout().strip()
+  python = find_program('/usr/bin/python3', 'python3') # the first one in the PATH is often not Debian's
+  python_version = run_command(python, '-c', 'import sys; print("%d.%d" % sys.version_info[:2])', check: true).stdout().strip()
 endif
 install_subdir(meson.project_source_root() / 'dataplane/client/python/quorate',
   exclude_directories: '__pycache__',
