@@ -17,6 +17,7 @@ from collections.abc import Generator
 from pathlib import Path
 from typing import Any, NamedTuple
 
+import toolchains
 from cluster import Problem, scratch
 
 from . import host, plots, report, rounds, systems
@@ -79,6 +80,8 @@ def require(names: list[str], draws: bool) -> None:
   if lacks:
     raise Problem(f"Debian packages are missing: {'; '.join(lacks)}. Run `scripts/install-deps peers`, "
                   "or choose other systems with --only")
+  if problems := toolchains.problems(*sorted({toolchain for name in names for toolchain in systems.SYSTEMS[name].toolchains})):
+    raise Problem("; ".join(problems))
 
 
 def describe(names: list[str], arguments: Arguments) -> Results:

@@ -455,6 +455,7 @@ class System(NamedTuple):
   transactional: bool = False  # it takes the loads of transactions
   flags: tuple[str, ...] = ()  # for its harness
   lasting: bool = False  # its servers start once, and are paused between its turns
+  toolchains: tuple[str, ...] = ()  # names of scripts/toolchains.py
 
 
 def printed(*command: str) -> Callable[[], str]:
@@ -475,7 +476,7 @@ LIBRAFT: dict[str, Any] = {
   "needs": {"libraft-dev": "/usr/include/raft.h", "libuv1-dev": "/usr/include/uv.h"}}
 KAFKA: dict[str, Any] = {
   "against": "processes", "batch_max": 4096, "harness": "kafka", "version": kafka_version, "partitioned": True,
-  "transactional": True, "lasting": True, "needs": {"default-jre-headless": "java", "maven": "mvn", "golang-go": "go"}}
+  "transactional": True, "lasting": True, "toolchains": ("java", "maven", "go")}
 SYSTEMS = {
   "embedded": System("Quorate, embedded", quorate_embedded),
   "libraft-packed": System("libraft, an entry per batch", lambda place, _: libraft(place, True),
@@ -483,19 +484,18 @@ SYSTEMS = {
   "libraft": System("libraft, an entry per record", lambda place, _: libraft(place, False),
                     batch_max=512, **LIBRAFT),
   "processes": System("Quorate, three processes", quorate_processes, partitioned=True, transactional=True),
-  "aeron": System("Aeron Cluster, file sync", aeron, "processes", 64, "aeron", {"default-jdk-headless": "javac", "maven": "mvn"},
-                  lambda: AERON_VERSION, lasting=True),
+  "aeron": System("Aeron Cluster, file sync", aeron, "processes", 64, "aeron", version=lambda: AERON_VERSION,
+                  lasting=True, toolchains=("java", "maven")),
   "kafka-flush": System("Kafka, flush.messages=1", kafka, flags=("-flush",), **KAFKA),
   "kafka": System("Kafka, no flush", kafka, **KAFKA),
-  "nats": System("NATS JetStream, sync always", nats, "processes", 256, "nats", {"golang-go": "go"}, nats_version,
-                 partitioned=True),
+  "nats": System("NATS JetStream, sync always", nats, "processes", 256, "nats", version=nats_version,
+                 partitioned=True, toolchains=("go",)),
   "redis": System("Redis streams", redis, "processes", 128, "redis",
-                  {"redis-server": "redis-server", "redis-tools": "redis-cli", "golang-go": "go"},
-                  printed("redis-server", "--version")),
+                  {"redis-server": "redis-server", "redis-tools": "redis-cli"},
+                  printed("redis-server", "--version"), toolchains=("go",)),
   "etcd": System("etcd", etcd, "processes", 512, "etcd",
-                 {"etcd-server": "etcd", "golang-go": "go",
-                  "golang-etcd-server-dev": f"{GOPATH}/src/go.etcd.io/etcd/clientv3"},
-                 printed("etcd", "--version")),
+                 {"etcd-server": "etcd", "golang-etcd-server-dev": f"{GOPATH}/src/go.etcd.io/etcd/clientv3"},
+                 printed("etcd", "--version"), toolchains=("go",)),
 }
 
 

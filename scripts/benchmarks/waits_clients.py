@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple, TextIO
 
 import jvm
+import tap
 
 from . import host
 
@@ -57,6 +58,7 @@ def install() -> dict[str, list[str]]:
   """Download and compile the clients. Returns their commands."""
   import kafka_ecosystem  # needs Debian's Python, and the build directory
 
+  tap.need("go")
   ecosystem: Any = kafka_ecosystem
   shutil.copytree(ecosystem.FOLDER, ecosystem.WORK, dirs_exist_ok=True)
   folder, jars = os.path.join(ecosystem.WORK, "waits"), jvm.class_path()

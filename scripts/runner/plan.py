@@ -15,7 +15,8 @@ from schedule import Job, Lane
 PLAIN = ("unit", "paper", "scenario", "sim", "fuzz", "system")
 SUITES = ("checks", *PLAIN, "package", "debug", "asan", "tsan", "libfuzzer")
 CHECKS = ("includes", "limits", "links", "mutants", "requests", "wording")
-LINTERS = ("style", "shell", "python", "javascript", "java", "go", "rust")  # each needs the group of packages with its name
+# Each linter has its groups of packages.
+LINTERS = {"style": ("style",), "shell": ("shell",), "python": ("python",), "javascript": ("javascript",), "java": ("checkstyle",), "go": (), "rust": ()}
 TEST_PREFIXES = ("unit-", "paper-", "scenario-", "sim-", "fuzz-", "bench-")
 FUZZ_SECONDS = 3
 SHORT_SEEDS = "1..100"  # of the simulator, in the gate
@@ -152,7 +153,7 @@ def check_jobs(choice: Choice, build: Build, built: Job) -> list[Job]:
   jobs = [Job("checks", name, [f"scripts/check-{name}"], background=True) for name in CHECKS]
   if choice.long or choice.gate:
     jobs.append(Job("checks", "headers", ["scripts/check-headers"], background=True))
-    jobs += (Job("checks", name, [f"scripts/check-{name}"], background=True, tools=(name,)) for name in LINTERS)
+    jobs += (Job("checks", name, [f"scripts/check-{name}"], background=True, tools=tools) for name, tools in LINTERS.items())
   for name in ("purity", "circles", "manual"):
     jobs.append(Job("checks", name, [f"scripts/check-{name}", build.directory], background=True, after=built))
   if choice.tidy:

@@ -197,8 +197,9 @@ def picture(directory):
 def refusals(directory):
     """a missing peer names packages that install-deps knows; wrong options and files are refused"""
     said = run("--only", "redis", "--svg", "x.svg", status=1, env={**os.environ, "PATH": directory})
-    for words in ("redis needs redis-server redis-tools golang-go", "gnuplot-nox", "scripts/install-deps peers"):
+    for words in ("redis needs redis-server redis-tools", "gnuplot-nox", "scripts/install-deps peers"):
         check(words in said, f"{words!r} is not in {said!r}")
+    check("install Go" in run("--only", "nats", status=1, env={**os.environ, "PATH": directory}), "the missing toolchain is not named")
     with open(os.path.join(tap.SOURCE, "scripts/packages.txt"), encoding="utf-8") as text:
         listed = {line.split()[1] for line in text if line.startswith("peers ")}
     equal({package for system in peers.SYSTEMS.values() for package in system.needs} - listed, set(), "unlisted")

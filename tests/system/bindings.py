@@ -75,19 +75,12 @@ HEADERS = "".join(read(CLIENT, f"quorate{name}.h") for name in ("", "_records", 
 ERRORS = {name: int(number) for name, number in re.findall(r"^\tQUORATE_(?!TRANSACTION_|EVENT_)(\w+) = (\d+)", HEADERS, re.M)}
 
 
-@functools.cache
-def pointer_checks():
-  """The environment that turns on all of cgo's pointer checks. Since Go 1.21, they are chosen when compiling."""
-  if not shutil.which("go"):
-    raise Skip("go is not installed")
-  minor = int(re.search(r"go1\.(\d+)", run("go", "version"))[1])
-  return {"GOEXPERIMENT": "cgocheck2"} if minor >= 21 else {"GODEBUG": "cgocheck=2"}
-
-
 def go(*arguments, cwd=GO):
+  """The programs get all of cgo's pointer checks."""
+  tap.need("go")
   # Go's cache does not notice a changed header, but it notices a changed flag.
   # With an empty cache it compiles the standard library, beside all other tests.
-  return run("go", *arguments, cwd=cwd, timeout_s=900, CGO_CFLAGS=f"-O1 -DHEADERS={zlib.crc32(HEADERS.encode())}", **pointer_checks())
+  return run("go", *arguments, cwd=cwd, timeout_s=900, CGO_CFLAGS=f"-O1 -DHEADERS={zlib.crc32(HEADERS.encode())}", GOEXPERIMENT="cgocheck2")
 
 
 @functools.cache
@@ -108,7 +101,7 @@ def python_report():
 
 @functools.cache
 def go_report():
-  return run(go_test(), "-test.v", "-test.timeout=200s", must=False, GORACE="atexit_sleep_ms=0", **pointer_checks())
+  return run(go_test(), "-test.v", "-test.timeout=200s", must=False, GORACE="atexit_sleep_ms=0")
 
 
 def own_tests(language, names, report, passed):
@@ -173,7 +166,7 @@ def python_manual(nodes):
 def go_program(name, source, *flags):
   """Build it with this checkout's binding."""
   folder = os.path.dirname(write(f"{name}/main.go", source))
-  write(f"{name}/go.mod", f"module {name}\n\ngo 1.19\n")
+  write(f"{name}/go.mod", f"module {name}\n\ngo 1.27.0\n")
   go("mod", "edit", f"-require={GO_MODULE}@v0.3.0", f"-replace={GO_MODULE}={GO}", cwd=folder)
   if "lib/pq" in source:
     go("mod", "edit", "-require=github.com/lib/pq@v1.0.0", f"-replace=github.com/lib/pq={DEBIAN_PQ}", cwd=folder)
@@ -215,10 +208,10 @@ def pip_installs(nodes):
 
 def go_manual(nodes):
   """go get fetches the package from a git URL as the manual says, and its program prints what it says"""
-  pointer_checks()
+  tap.need("go")
   for source, output in examples("go"):
     folder = os.path.dirname(write("example/main.go", source))
-    write("example/go.mod", "module example\n\ngo 1.19\n")
+    write("example/go.mod", "module example\n\ngo 1.27.0\n")
     own = {"GIT_CONFIG_GLOBAL": write("example/gitconfig", ""), "GOENV": write("example/goenv", ""), "GIT_ALLOW_PROTOCOL": "https:file"}
     with tempfile.TemporaryDirectory() as modules, unittest.mock.patch.dict(os.environ, own, GOMODCACHE=modules, GOFLAGS="-modcacherw -buildvcs=false"):
       run("env", "-u", "GOPRIVATE", "sh", "-ec", commands("go get"), cwd=folder, URL=repository())
@@ -493,14 +486,17 @@ def make():
     yield nodes
 
 
+PYTHON_TESTS = [
+  python_matches_the_headers, python_manual,
+  *own_tests("Python", re.findall(r"def (test_\w+)", read(PYTHON, "tests/test_quorate.py") + read(PYTHON, "tests/test_aio.py")), python_report,
+             r"^NAME .* ok$")]
+
 if __name__ == "__main__":
   if sys.argv[1:] == ["--measure"]:
     tap.run([measure], make)
   go_compiling()
   tap.run([
-    python_matches_the_headers, python_manual, pip_installs,
-    *own_tests("Python", re.findall(r"def (test_\w+)", read(PYTHON, "tests/test_quorate.py") + read(PYTHON, "tests/test_aio.py")), python_report,
-               r"^NAME .* ok$"),
+    *PYTHON_TESTS, pip_installs,
     *own_tests("Go", re.findall(r"func (Test(?!Echo|Growth)\w+)", read(GO, "tests/quorate_test.go") + read(GO, "tests/machine_test.go")), go_report,
                r"^--- PASS: NAME "),
     go_matches_the_headers, go_manual, go_example, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database,

@@ -1,7 +1,6 @@
 """Builds Rust programs against the build's libquorate, and writes nothing into the sources."""
 
 import os
-import shutil
 import subprocess
 
 import tap
@@ -14,8 +13,7 @@ ENVIRONMENT = {"PKG_CONFIG_PATH": f"{tap.BUILD}/meson-uninstalled", "LD_LIBRARY_
 
 def run(*command, cwd=CRATE, must=True, **environment):
   """Returns the exit status and the output."""
-  if not shutil.which("cargo"):
-    raise tap.Skip("cargo is not installed")
+  tap.need("rust")
   done = subprocess.run(tap.cluster.mortal(list(command)), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900, cwd=cwd,
                         env={**os.environ, **ENVIRONMENT, **environment})
   tap.check(done.returncode == 0 or not must, f"{' '.join(command)}: exit {done.returncode}: {done.stdout}")

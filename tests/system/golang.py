@@ -3,7 +3,6 @@
 import glob
 import os
 import pathlib
-import shutil
 import subprocess
 import zlib
 
@@ -16,8 +15,7 @@ os.environ.update(LD_LIBRARY_PATH=f"{tap.BUILD}/dataplane/client", PKG_CONFIG_PA
 
 
 def go(folder, *arguments):
-  if not shutil.which("go"):
-    raise tap.Skip("go is not installed")
+  tap.need("go")
   return subprocess.run(mortal(["go", *arguments]), cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900,
                         env={**os.environ, "CGO_ENABLED": "1", "CGO_CFLAGS": f"-O1 -DHEADERS={HEADERS}"})
 

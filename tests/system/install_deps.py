@@ -1,12 +1,15 @@
 #!/usr/bin/env python3
-"""What scripts/install-deps asks apt-get for. The machine is played: its PATH has no real apt-get."""
+"""What scripts/install-deps asks apt-get for, and which toolchains it leaves to the user. The machine is played: its PATH has no real apt-get."""
 
 import os
 import shutil
 import subprocess
+import sys
 import tempfile
+from pathlib import Path
 
 import tap
+import toolchains  # after tap, which finds the folder scripts
 from tap import check, equal
 
 
@@ -37,14 +40,39 @@ def kinds():
 
 def groups():
     """a group of the tests' packages comes without the others"""
-    equal(asked_for("test:gdb test:java") - asked_for("build"), {"gdb", "default-jdk-headless", "maven", "checkstyle"}, "two groups")
+    equal(asked_for("test:gdb test:python") - asked_for("build"), {"gdb", "flake8", "mypy"}, "two groups")
     check(asked_for("package") < asked_for("test:debian"), "the test of the packages must build them")
 
 
 def from_elsewhere():
-    """Node.js and npm are installed only where their commands are missing"""
-    for programs, wanted in [((), {"nodejs", "npm"}), (("node",), {"npm"}), (("node", "npm"), set())]:
-        equal(asked_for("test", programs) & {"nodejs", "npm"}, wanted, f"with {programs}")
+    """a package with a proof is installed only where that command is missing"""
+    for programs, wanted in [((), {"libnbd-bin", "dpdk-dev"}), (("nbdfuse",), {"dpdk-dev"}), (("nbdfuse", "dpdk-testpmd"), set())]:
+        equal(asked_for("peers", programs) & {"libnbd-bin", "dpdk-dev"}, wanted, f"with {programs}")
+
+
+def old_toolchains():
+    """Debian's toolchains are not installed, and a missing, broken or old one is named"""
+    equal(asked_for("test peers") & {"golang-go", "cargo", "cargo-web", "default-jdk-headless", "maven", "nodejs"}, set(), "Debian's toolchains")
+    for name, programs, words in [("go", {}, "go is not in the PATH: install Go"), ("go", {"go": "echo go1.99; exit 1"}, "`go version` fails"),
+                                  ("go", {"go": "echo go version go1.19.8 linux/amd64"}, "go has version 1.19.8"), ("go", {"go": "echo go1.127rc1"}, ""),
+                                  ("rust", {"cargo": "echo cargo 1.85.0"}, "cargo has version 1.85.0"),
+                                  ("java", {"javac": "echo javac 99", "java": "echo openjdk 17.0.2 2022-01-18"}, "java has version 17.0.2")]:
+        with tempfile.TemporaryDirectory(dir=tap.BUILD) as path:
+            for program, text in programs.items():
+                Path(path, program).write_text(f"#!/bin/sh\n{text}\n", "ascii")
+                Path(path, program).chmod(0o700)
+            done = subprocess.run([sys.executable, toolchains.__file__, name], env={"PATH": path}, capture_output=True, text=True, check=False, timeout=60)
+        check(done.returncode == bool(words) and words in done.stderr, f"with {programs}: exit {done.returncode}: {done.stderr}")
+
+
+def manifests():
+    """the manifests require the versions that the scripts check"""
+    for name, files, line in [("python", ".python-version", "{}\n"), ("go", "**/go.mod", "\ngo {}.0\n"), ("rust", "**/Cargo.toml", 'rust-version = "{}"'),
+                              ("java", "client/java/pom.xml", "release>{}<"), ("maven", "client/java/pom.xml", "<version>{}<"),
+                              ("node", "**/package.json", '"node": ">={}"')]:
+        paths = [path for top in ("" if name == "python" else "dataplane", "tests") for path in Path(tap.SOURCE, top).glob(files)]
+        wanted = line.format(toolchains.TOOLCHAINS[name].version)
+        check(paths and all(wanted in path.read_text("utf-8") for path in paths), f"one of {paths} lacks {wanted!r}")
 
 
 def another_distribution():
@@ -65,4 +93,4 @@ def another_distribution():
 
 
 if __name__ == "__main__":
-    tap.run([kinds, groups, from_elsewhere, another_distribution])
+    tap.run([kinds, groups, from_elsewhere, old_toolchains, manifests, another_distribution])

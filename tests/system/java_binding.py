@@ -10,12 +10,13 @@ import subprocess
 from pathlib import Path
 
 import tap
-from java_build import PROJECT, QUICK_START, compile_with_binding
+from java_build import NATIVE_ACCESS, PROJECT, QUICK_START, compile_with_binding
 from tap import Skip, check, equal
 
 CLIENT = os.path.dirname(PROJECT)
 WORK = os.path.join(tap.BUILD, "java")
 LIBRARY = os.path.join(tap.BUILD, "dataplane/client")
+JAVA = ("java", *QUICK_START, NATIVE_ACCESS)
 OWN_TESTS = re.findall(r"^  void (test\w+)", Path(PROJECT, "tests/BindingTest.java").read_text("utf-8"), re.M)
 INTERNAL = {"OK", "NOT_LEADER", "AGAIN", "GAP", "NO_DIRECT_IO", "PORT_TAKEN"}
 
@@ -65,14 +66,16 @@ def matches_the_headers():
 
 
 def explains_a_bad_library(nodes):
-  """a missing or old libquorate is explained, and QUORATE_LIBRARY names another one"""
+  """a missing, forbidden or old libquorate is explained, and QUORATE_LIBRARY names another one"""
   def start(**environment):
-    return run("java", *QUICK_START, "-cp", classes(), "BindingTest", nodes.endpoints(), nodes.name, "EndsTheThreads", LD_LIBRARY_PATH="", **environment)
+    return run(*JAVA, "-cp", classes(), "BindingTest", nodes.endpoints(), nodes.name, "EndsTheThreads", LD_LIBRARY_PATH="", **environment)
 
   check("PASS" in start(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0"), "the named library does not work")
   absent = [start(QUORATE_LIBRARY="/absent/libquorate.so.0")] + ([] if "libquorate.so.0" in run("/sbin/ldconfig", "-p") else [start()])
   for said in absent:
     check(re.search(r"QuorateException: cannot load libquorate \(.*libquorate.so.0.*install libquorate0", said), said)
+  said = run("java", *QUICK_START, "--illegal-native-access=deny", "-cp", classes(), "BindingTest", nodes.endpoints(), nodes.name, "EndsTheThreads")
+  check(f"QuorateException: the JVM refuses to load libquorate: pass {NATIVE_ACCESS}" in said, said)
   run("cc", "-shared", "-fPIC", "-Wl,-soname,libquorate.so.0", "-o", f"{WORK}/old.so", write("old.c", "int quorate_version(void) { return 4000; }"))
   said = start(QUORATE_LIBRARY=f"{WORK}/old.so")
   check("QuorateException: libquorate 0.4.0 is too old" in said, said)
@@ -102,14 +105,14 @@ def a_found_cluster_stays_the_same(nodes):
   """after the configuration has changed, no other cluster is asked for a transaction's outcome"""
   with tap.running_cluster(nodes=1, logs=["moved", "demo"]) as later:
     config = shutil.copy(nodes.config, f"{WORK}/found.ini")
-    said = run("java", *QUICK_START, "-cp", classes(), write("Moved.java", MOVED), later.config, QUORATE_CONFIG=config, QUORATE_CONTEXT="")
+    said = run(*JAVA, "-cp", classes(), write("Moved.java", MOVED), later.config, QUORATE_CONFIG=config, QUORATE_CONTEXT="")
   check(re.match(f"COMMITTED\n.*describes cluster '{later.name}', not '{nodes.name}'", said), said)
 
 
 @functools.cache
 def report(nodes):
   # Without escape analysis, which the first tier lacks, the compiler cannot hide an allocation.
-  said = run("java", *QUICK_START, "-ea", "-Xcheck:jni", "-cp", classes(), "BindingTest", nodes.endpoints(), nodes.name)
+  said = run(*JAVA, "-ea", "-Xcheck:jni", "-cp", classes(), "BindingTest", nodes.endpoints(), nodes.name)
   check("WARNING in native method" not in said, said)
   tap.diag("".join(re.findall("bytes allocated.*", said)))
   return said
@@ -124,8 +127,7 @@ def own_test(name):
 
 def manual(nodes):
   """Maven builds the jar, and with it the manual's programs print what it says"""
-  if not shutil.which("mvn"):
-    raise Skip("Maven is not installed")
+  tap.need("maven")
   project = shutil.copytree(PROJECT, f"{WORK}/the project", ignore=shutil.ignore_patterns("target"))
   said = run("mvn", "--quiet", "--batch-mode", "--strict-checksums", "package", must=False, cwd=project, MAVEN_OPTS=" ".join(QUICK_START))
   if "Could not transfer" in said and "Checksum validation" not in said:
@@ -136,14 +138,13 @@ def manual(nodes):
   examples = re.findall(r"^```java\n(.*?)^```\n.*?^```text\n(.*?)^```", page, re.M | re.S)
   equal(len(examples), page.count("```java\n") or None, "examples with an output")
   for text, output in examples:
-    printed = run("java", *QUICK_START, "-cp", jar, write("Example.java", text), QUORATE_CONFIG=nodes.config, QUORATE_CONTEXT="")
+    printed = run(*JAVA, "-cp", jar, write("Example.java", text), QUORATE_CONFIG=nodes.config, QUORATE_CONTEXT="")
     equal(printed, output, "the output")
 
 
 @contextlib.contextmanager
 def make():
-  if not shutil.which("javac"):
-    raise Skip("the JDK is not installed")
+  tap.need("java")
   shutil.rmtree(WORK, ignore_errors=True)
   os.makedirs(WORK)
   logs = ["moved", "demo", "orders", "counter:partitions=3", *(name.lower() + ":partitions=3" * name.startswith("testMachine") for name in OWN_TESTS)]

@@ -6,6 +6,7 @@ import subprocess
 
 PROJECT = os.path.realpath(os.path.join(os.path.dirname(__file__), "../../dataplane/client/java"))
 QUICK_START = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData")
+NATIVE_ACCESS = "--enable-native-access=ALL-UNNAMED"
 
 
 def compile_with_binding(build, folder, *sources, class_path=""):

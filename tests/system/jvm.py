@@ -5,7 +5,6 @@ import hashlib
 import json
 import os
 import select
-import shutil
 import subprocess
 
 import tap
@@ -29,8 +28,7 @@ def read(path):
 
 def class_path(project=""):
   """The jars of the pom.xml in the subfolder `project` of java/. Maven runs only if the build directory has no usable list of them."""
-  if not shutil.which("javac") or not shutil.which("mvn"):
-    raise tap.Skip("the JDK or Maven is missing: run scripts/install-deps")
+  tap.need("java", "maven")
   folder = os.path.join(FOLDER, project)
   poms = read(os.path.join(folder, "pom.xml")) + read(PARENT_POM)
   listing = os.path.join(tap.BUILD, f"kafka-jars-{hashlib.sha256(poms.encode()).hexdigest()[:12]}")

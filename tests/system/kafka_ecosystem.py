@@ -61,6 +61,7 @@ def download(*command):
 
 @functools.cache
 def go_program():
+  tap.need("go")
   download("go", "mod", "download")
   run("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w")
   return "./ecosystem"
@@ -159,6 +160,7 @@ def outage(site):
 
 def kafkajs(site):
   """kafkajs follows the scenario, with the one compression that it has built in"""
+  tap.need("node")
   download("npm", "ci", "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund", "--fetch-retries=0", "--fetch-timeout=30000")
   follow(site, "kafkajs", "node", "kafkajs.mjs", codecs=CODECS[:2])
 

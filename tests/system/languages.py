@@ -10,7 +10,6 @@ import os
 import random
 import re
 import select
-import shutil
 import signal
 import statistics
 import subprocess
@@ -39,11 +38,10 @@ from quorate import Client, Code  # noqa: E402
 
 
 def java_driver():
-  if not shutil.which("javac"):
-    raise tap.Skip("the JDK is not installed")
+  tap.need("java")
   java_build.compile_with_binding(tap.BUILD, f"{WORK}/java", f"{HERE}/JavaDriver.java")
   flags = [] if "--measure" in sys.argv else [*java_build.QUICK_START, "-ea"]
-  return ["java", *flags, "-cp", f"{WORK}/java", "JavaDriver"]
+  return ["java", java_build.NATIVE_ACCESS, *flags, "-cp", f"{WORK}/java", "JavaDriver"]
 
 
 # Each function builds a driver, and returns its command. It raises tap.Skip if a tool is missing.

@@ -201,8 +201,7 @@ def public_address():
 
 def fetch_library():
     """The folder in which client.mjs finds it."""
-    if not shutil.which("node") or not shutil.which("npm"):
-        raise tap.Skip("node or npm is missing: run scripts/install-deps")
+    tap.need("node")
     folder = os.path.join(tap.BUILD, "tests", "oauth4webapi")
     shutil.copytree(os.path.join(os.path.dirname(__file__), "oauth4webapi"), folder, dirs_exist_ok=True)
     if subprocess.run(["npm", "ls"], cwd=folder, capture_output=True, check=False).returncode != 0:

@@ -284,7 +284,7 @@ def real_tables():
   equal({title for title in whole if "released" in title} - plain, set(), "tests of released data that are left out")
   equal({"checks/python", *(f"system/{name}" for name in ("chaos", "journal", "transaction_faults", "compaction_faults", "kafka_exactly_once", "gate"))} - gate,
         set(), "missing in the gate")
-  equal((few & {*plan.LINTERS, "etcd", "prometheus"}, more & {"vm", "browser", "debian"}), (set(), set()), "large packages")
+  equal((few & {*sum(plan.LINTERS.values(), ()), "etcd", "prometheus"}, more & {"vm", "browser", "debian"}), (set(), set()), "large packages")
   rows = Path(tap.SOURCE, "scripts/packages.txt").read_text().splitlines()
   equal(tools | {"ccache", "clang"}, {row.split()[0].partition(":")[2] for row in rows if row.startswith("test")}, "the groups")
   with contextlib.chdir(tap.SOURCE):

@@ -30,6 +30,7 @@ PRIVATE = "QUORATE_TEST_MOUNTS_PRIVATE"
 sys.path.insert(0, os.path.join(SOURCE, "scripts"))
 
 import cluster  # noqa: E402  pylint: disable=wrong-import-position
+import toolchains  # noqa: E402  pylint: disable=wrong-import-position
 
 # Small files and windows: segments fill and change often, and a start takes little.
 SMALL = {"storage": {"segment": "2M", "stride": "1M", "window": "4M", "entry_max": "256K",
@@ -57,6 +58,12 @@ def check(condition, what):
 def equal(got, wanted, what):
     if got != wanted:
         raise Failure(f"{what}: {got!r}, expected {wanted!r}")
+
+
+def need(*names):
+    """Skip the test if one of these toolchains is missing or too old."""
+    if problems := toolchains.problems(*names):
+        raise Skip("; ".join(problems))
 
 
 def check_children():

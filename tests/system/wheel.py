@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Clients on other systems than the servers: the wheel on a minimal Debian 12, and the library built on Debian 11.
 
-Debian 11 stands in for RHEL 9 and Ubuntu 22.04: its libraries, compiler and Python are at least as old as theirs.
+Debian 11 stands in for RHEL 9 and Ubuntu 22.04: its libraries and compiler are at least as old as theirs.
 The clients share the real machine's network, and reach the cluster over loopback.
 """
 
@@ -92,7 +92,7 @@ def installs():
 
 
 def old_system():
-  """On Debian 11, Ubuntu 22.04's meson builds the library, Python 3.9 uses a secured cluster, and libcurl 7.74 repeats no POST"""
+  """On Debian 11, Ubuntu 22.04's meson builds the library, its example uses a secured cluster, and libcurl 7.74 repeats no POST"""
   packages = "gcc libc6-dev ccache ninja-build pkg-config python3 libcurl4-openssl-dev nettle-dev zlib1g-dev lib{isal,ipsec-mb,jansson,snappy,lz4,zstd}-dev"
   with client_machine("bullseye", packages) as (machine, nodes):
     run("python3", "-m", "pip", "download", "--dest", WORK / "old", "--only-binary", ":all:", "meson==0.61.2")
@@ -104,8 +104,9 @@ def old_system():
                     PYTHONPATH=/srv/tools python3 -m mesonbuild.mesonmain setup build --fatal-meson-warnings -Dprograms=disabled \
                       -Dmarch=nehalem -Dc_args=-Dstrerrordesc_np=strerror -Dc_link_args=-ldl
                     PYTHONPATH=/srv/tools ninja -C build -j {os.environ.get('JOBS', os.cpu_count())}""")
-    python = "QUORATE_LIBRARY=/srv/build/dataplane/client/libquorate.so.0 PYTHONPATH=/srv/dataplane/client/python python3"
-    equal(use(machine, python, "old"), "['old']", "the last record")
+    nodes.quorate("log", "create", "events")
+    said = machine.run("QUORATE_CREDENTIALS=/srv/credentials /srv/build/dataplane/client/append_and_read", online=True)
+    check("1000 appended, 1000 read back" in said, said)
     # The tests' own modules need a later Python, so this machine runs them, with that library and that libcurl.
     machine.run(r"""mkdir /srv/curl; cd /usr/lib/*-linux-gnu
                     cp libcurl.so.4 $(ldd libcurl.so.4 | awk '$3 && $1 !~ /^lib(c|dl|pthread|resolv)\./ {print $3}') /srv/curl""")

@@ -1,3 +1,3 @@
 module quorate.invalid/quorate.git/dataplane/client/go
 
-go 1.19
+go 1.27.0

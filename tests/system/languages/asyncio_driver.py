@@ -10,10 +10,7 @@ from python_driver import answer, from_record, optional, refuse, seconds, to_byt
 
 
 async def within(wait, awaitable):
-  try:
-    return await asyncio.wait_for(awaitable, seconds(wait))
-  except asyncio.TimeoutError:
-    raise TimeoutError from None  # they are different classes before Python 3.11
+  return await asyncio.wait_for(awaitable, seconds(wait))
 
 
 class Driver(python_driver.Driver):

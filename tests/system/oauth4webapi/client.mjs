@@ -3,11 +3,8 @@
  * what it needs as JSON.
  */
 import assert from 'node:assert/strict';
-import {webcrypto} from 'node:crypto';
 import {readFileSync} from 'node:fs';
 import * as oauth from 'oauth4webapi';
-
-globalThis.crypto ??= webcrypto; // Node.js 18
 
 const given = JSON.parse(readFileSync(0, 'utf8'));
 const options = {[oauth.allowInsecureRequests]: true}; // loopback

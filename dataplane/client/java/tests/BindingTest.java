@@ -127,7 +127,7 @@ public final class BindingTest {
     work.run();
     long[] threads = Thread.getAllStackTraces().keySet().stream()
         .filter(thread -> thread == Thread.currentThread() || thread.getName().startsWith("quorate-"))
-        .mapToLong(Thread::getId).toArray();
+        .mapToLong(Thread::threadId).toArray();
     long[] before = bean.getThreadAllocatedBytes(threads);
     work.run();
     long[] after = bean.getThreadAllocatedBytes(threads);

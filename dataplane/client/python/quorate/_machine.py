@@ -96,7 +96,7 @@ class Outcome(concurrent.futures.Future[T]):
       raise UsageError("the machine's own thread cannot wait for a command or a read: use add_done_callback, or another thread")
     try:
       self.exception(timeout)
-    except concurrent.futures.TimeoutError:
+    except TimeoutError:
       error = timeout_error(timeout)
       error.in_doubt = self._is_command
       raise error from None

@@ -7,13 +7,12 @@ import functools
 import os
 from collections.abc import Iterable, Mapping
 from ctypes import POINTER, c_bool, c_char_p, c_int, c_int32, c_size_t, c_uint32, c_uint64, c_void_p
-from datetime import datetime, timedelta, timezone
-from typing import Union
+from datetime import UTC, datetime, timedelta
 
 from ._errors import ConfigError, LibraryError, error_of
 
-Data = Union[str, bytes, bytearray, memoryview]
-Setting = Union[str, int, os.PathLike[str], Iterable[Union[str, int]], None]
+Data = str | bytes | bytearray | memoryview
+Setting = str | int | os.PathLike[str] | Iterable[str | int] | None
 
 VERSION_NUMBER = 5000  # the oldest library that has the functions and structures below
 RECORD_PARTITION = 1
@@ -21,7 +20,7 @@ RECORD_OPAQUE = 2
 RECORD_OFFSET = 4
 TRANSACTION_ID_BYTES = 48
 NOTICES = {0x100: "gained", 0x200: "revoked", 0x400: "lost"}  # by the flags of a record
-EPOCH = datetime.fromtimestamp(0, timezone.utc)
+EPOCH = datetime.fromtimestamp(0, UTC)
 
 
 class Header(ctypes.Structure):
@@ -194,7 +193,7 @@ def to_bytes(data: Data) -> bytes:
 
 def to_ns(time: datetime | int) -> int:
   """Nanoseconds since 1970. A datetime without a zone is local time, as elsewhere in Python."""
-  ns = (time.astimezone(timezone.utc) - EPOCH) // timedelta(microseconds=1) * 1000 if isinstance(time, datetime) else time
+  ns = (time.astimezone(UTC) - EPOCH) // timedelta(microseconds=1) * 1000 if isinstance(time, datetime) else time
   if not isinstance(ns, int) or not 0 <= ns < 1 << 63:
     raise ConfigError(f"invalid time {time!r}: use a datetime from 1970 to 2262, or an int of nanoseconds since 1970")
   return ns

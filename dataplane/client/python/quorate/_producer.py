@@ -8,14 +8,14 @@ import struct
 from collections.abc import Iterable, Mapping
 from ctypes import Array, byref, c_size_t, c_uint32, c_uint64, sizeof
 from datetime import datetime
-from typing import Any, NamedTuple, TypeVar, Union
+from typing import Any, NamedTuple, TypeVar
 
 from . import _native
 from ._errors import ConfigError, Error, NotFound, Timeout, UsageError, error_of
 from ._native import Data, Setting, to_bytes
 from ._pump import AGAIN, Handle, Pump, Resource, block, is_interruption
 
-Headers = Union[Mapping[str, Data], Iterable[tuple[str, Data]]]
+Headers = Mapping[str, Data] | Iterable[tuple[str, Data]]
 Failure = tuple[int, str, bool, int]  # the arguments of error_of
 AnyDelivery = TypeVar("AnyDelivery", bound="Delivery")
 INTERRUPTED_FLUSH_S = 1.0

@@ -20,7 +20,7 @@ import time
 import weakref
 from collections.abc import Callable, Coroutine, Mapping
 from ctypes import byref, c_void_p
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 from ._errors import Code, Error, Timeout, UsageError, error_of
 from ._native import check, library, reason
@@ -69,7 +69,7 @@ class Resource:
     self._client, self._pump, self._library = client, pump, pump.library  # the reference keeps the client open
     self._handle = Handle(free)
 
-  def __enter__(self: AnyResource) -> AnyResource:
+  def __enter__(self) -> Self:
     return self
 
   def __exit__(self, kind: type[BaseException] | None = None, *_: object) -> None:

@@ -22,7 +22,7 @@ import weakref
 from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping
 from datetime import datetime
 from types import TracebackType
-from typing import Any, Generic, Literal, Optional, TypeVar, cast, overload
+from typing import Any, Generic, Literal, Self, TypeVar, cast, overload
 
 from . import _client, _consumer, _election, _machine, _member, _producer, _transactor
 from ._consumer import Position, Record
@@ -39,8 +39,7 @@ from ._transactor import Part, State, Undecided
 __all__ = ["Client", "Consumer", "Delivery", "Election", "Machine", "Member", "Opening", "Outcome", "Producer", "Transaction", "Transactor", "connect"]
 
 TURN_CALLS = 512  # see _share_loop
-Kind = Optional[type[BaseException]]
-Self = TypeVar("Self")
+Kind = type[BaseException] | None
 Opened = TypeVar("Opened", bound="_Mirror[Any]", covariant=True)
 
 
@@ -53,7 +52,7 @@ class _Mirror(Generic[T]):
     self._calls_left = TURN_CALLS
     self._caller: object = None
 
-  async def __aenter__(self: Self) -> Self:
+  async def __aenter__(self) -> Self:
     return self
 
   async def __aexit__(self, kind: Kind, error: BaseException | None, traceback: TracebackType | None) -> None:

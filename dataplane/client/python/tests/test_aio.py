@@ -69,7 +69,7 @@ class Test(unittest.IsolatedAsyncioTestCase):
 
   async def test_aio_a_timeout_skips_no_record_of_a_group(self):
     async with self.client.producer("awaited") as producer, self.member(follow=True) as member:
-      with self.assertRaises(asyncio.TimeoutError):
+      with self.assertRaises(TimeoutError):
         await asyncio.wait_for(member.poll(20), 0.05)
       await producer.append("one")
       await until(lambda: member.positions()[0].end > self.start)  # an abandoned wait would have taken the record by now

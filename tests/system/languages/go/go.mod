@@ -1,6 +1,6 @@
 module driver
 
-go 1.19
+go 1.27.0
 
 require quorate.invalid/quorate.git/dataplane/client/go v0.0.0
 

@@ -64,6 +64,7 @@ final class Native {
   private Native() { }
 
   /** Loads libquorate and the shim. This is no static initializer, so that every attempt gets the explanation. */
+  @SuppressWarnings("restricted")
   static synchronized void load() {
     if (loaded) {
       return;
@@ -78,6 +79,10 @@ final class Native {
       throw new QuorateException(ErrorCode.UNSUPPORTED, "cannot load libquorate (" + e.getMessage()
           + "): install libquorate0 0.5.0 or later, or set QUORATE_LIBRARY to its file; java.io.tmpdir must allow"
           + " executable files", false, e);
+    } catch (IllegalCallerException e) {
+      Module module = Native.class.getModule();
+      throw new QuorateException(ErrorCode.UNSUPPORTED, "the JVM refuses to load libquorate: pass"
+          + " --enable-native-access=" + (module.isNamed() ? module.getName() : "ALL-UNNAMED") + " to java", false, e);
     }
     int found = version();
     if (found < OLDEST_VERSION) {
@@ -87,6 +92,7 @@ final class Native {
     loaded = true;
   }
 
+  @SuppressWarnings("restricted")
   private static void loadShim() throws IOException {
     String platform = System.getProperty("os.name").equals("Linux") ? "linux-" + System.getProperty("os.arch") : "";
     try (InputStream shim = Native.class.getResourceAsStream(platform + "/libquorate-jni.so")) {
