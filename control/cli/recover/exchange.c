@@ -123,12 +123,14 @@ static int open_socket(const struct ctl_exchange *exchange, qr_node node)
 /** Runs in a process of its own, so that a long transfer does not silence the node. */
 static _Noreturn void answer(const struct ctl_exchange *exchange, int peer)
 {
-	struct offer offer = {MAGIC, htole64(exchange->run), htole64(sum_options(exchange)), 0};
+	struct offer offer = {.run = htole64(exchange->run),
+			      .options = htole64(sum_options(exchange))};
 	int file = open(ctl_exchange_path(exchange, exchange->own), O_RDONLY | O_CLOEXEC);
 	struct stat status = {0};
 	struct request request;
 	off_t at = 0;
 
+	memcpy(offer.magic, MAGIC, sizeof(offer.magic));
 	(void)fstat(file, &status);
 	offer.size_bytes = htole64((uint64_t)status.st_size);
 	if (write(peer, &offer, sizeof(offer)) != sizeof(offer) ||
