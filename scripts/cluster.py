@@ -283,8 +283,9 @@ class Cluster:
         return done
 
     def quorate_log(self, *arguments, status=0):
-        """A command that works on directories; what it said."""
-        done = subprocess.run([self.binary("quorate"), *arguments], stdin=subprocess.DEVNULL,
+        """A command that works on directories; what it said. A backup needs the configuration to ask the leaders."""
+        config = ("--config", self.config) if arguments[:1] == ("backup",) and "--majority-lost" not in arguments else ()
+        done = subprocess.run([self.binary("quorate"), *config, *arguments], stdin=subprocess.DEVNULL,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
                               timeout=120)
         said = done.stdout.decode(errors="replace")

@@ -47,11 +47,13 @@ static bool write_ends(const struct ctl_cluster *cluster, int fd)
 {
 	for (uint32_t p = 0; p < cluster->partition_count; p++) {
 		qr_group group = cluster->partitions[p].group;
+		const struct ctl_replica *leader = ctl_cluster_leader(cluster, group);
 		struct ctl_reported_end row = {wire_cluster_id(cluster->name), .group = group,
-					       .has_leader =
-						       ctl_cluster_leader(cluster, group) != NULL};
+					       .term = leader != NULL ? leader->group.term : 0};
 
 		CTL_FOR_REPLICAS (replica, cluster, group) {
+			if (replica->group.term > row.term && replica->group.leader != 0)
+				row.term = 0; /* That leader has a successor. */
 			row.commit = qr_later(row.commit, replica->group.commit);
 			row.end = qr_later(row.end, replica->group.end);
 		}

@@ -135,7 +135,7 @@ A *group* is one partition of a log. *quorate status* lists the groups' numbers.
 # EXAMPLES
 
 ```
-quorate-log backup /var/lib/quorate/1 -o /var/backups/node1.backup
+quorate backup /var/lib/quorate/1 -o /var/backups/node1.backup
 quorate-log restore --check /var/backups/node1.backup
 ```
 

@@ -29,6 +29,9 @@
 #define VERSION_ROUNDS 2
 #define VERSION_LAYOUTS 3
 
+/* A bit of an end item's nodes. There is no node 0, so older releases disregard it. */
+#define UNPROVEN_BIT ((uint64_t)1)
+
 static uint8_t *begin(uint8_t *block, uint32_t magic, uint64_t cluster, qr_group group)
 {
 	memset(block, 0, STORE_BACKUP_BLOCK_BYTES);
@@ -90,7 +93,7 @@ void store_backup_end_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 	store_put_u64(at + 8, end->records);
 	store_put_u64(at + 16, end->blocks);
 	store_put_u64(at + 24, end->time_ns);
-	store_put_u64(at + 32, end->nodes);
+	store_put_u64(at + 32, end->nodes | (end->is_unproven ? UNPROVEN_BIT : 0));
 	store_put_u64(at + 40, end->settled);
 	store_put_u64(at + 48, end->settled_chain);
 	seal(block);
@@ -196,6 +199,8 @@ static bool read_end(struct qr_reader *reader, struct store_backup_end *end)
 	end->blocks = qr_read_u64(reader);
 	end->time_ns = qr_read_u64(reader);
 	end->nodes = qr_read_u64(reader);
+	end->is_unproven = (end->nodes & UNPROVEN_BIT) != 0;
+	end->nodes &= ~UNPROVEN_BIT;
 	end->settled = qr_read_u64(reader);
 	end->settled_chain = qr_read_u64(reader);
 	return is_prefix_sound(&end->last) && end->settled <= end->last.index;

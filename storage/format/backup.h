@@ -55,10 +55,11 @@ struct store_backup_end {
 	struct store_prefix last; /* the last entry */
 	uint64_t entries;
 	uint64_t records;
-	uint64_t blocks;  /* of the entries */
-	uint64_t time_ns; /* of the last entry, as its header says */
-	qr_nodes nodes;	  /* majority lost: all that these had is in it, or lost an election */
-	qr_index settled; /* committed for certain up to here: the last one, as a rule */
+	uint64_t blocks;	/* of the entries */
+	uint64_t time_ns;	/* of the last entry, as its header says */
+	qr_nodes nodes;		/* all that these stopped nodes had is in it, or lost an election */
+	bool is_unproven;	/* other nodes may have had later entries */
+	qr_index settled;	/* committed for certain up to here: the last one, as a rule */
 	uint64_t settled_chain; /* the digest of that entry */
 };
 

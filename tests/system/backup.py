@@ -36,7 +36,8 @@ NOBODY = (65534, 65534)
 def tool(nodes, *arguments, status=0, **options):
     """Run the command; what it said."""
     options.setdefault("stdin", subprocess.DEVNULL)
-    done = subprocess.run([nodes.binary("quorate"), *arguments], stdout=subprocess.PIPE,
+    config = ("--config", nodes.config) if arguments[0] == "backup" else ()
+    done = subprocess.run([nodes.binary("quorate"), *config, *arguments], stdout=subprocess.PIPE,
                           stderr=subprocess.PIPE, check=False, timeout=120, **options)
     said = (done.stderr + done.stdout).decode(errors="replace")
     equal(done.returncode, status, f"exit of {' '.join(arguments)}: {said}")
@@ -204,7 +205,7 @@ def of_a_log_that_begins_later():
         append(nodes, 32)
         wait_for(lambda: start_of(nodes) > 0, 60, "the log begins later")
         path = os.path.join(nodes.directory, "backup")
-        with subprocess.Popen(mortal([nodes.binary("quorate"), "backup", nodes.data(3)]),
+        with subprocess.Popen(mortal([nodes.binary("quorate"), "--config", nodes.config, "backup", nodes.data(3)]),
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE) as reader:
             first = reader.stdout.read(BLOCK)
             # Far behind what the command can have read, with a pipe that nobody empties.
@@ -314,7 +315,7 @@ def encrypted():
             check(cause in said and not os.path.exists(target), said)
         Path(other).write_bytes(Path(other).read_bytes() + Path(key).read_bytes())
         Path(second).write_bytes(subprocess.check_output(
-            [nodes.binary("quorate"), *command, other], timeout=120))
+            [nodes.binary("quorate"), "--config", nodes.config, *command, other], timeout=120))
         tool(nodes, "restore", "--check", second, *right, status=1)
         tool(nodes, "restore", "--check", "-", *right, stdin=None, input=sealed)
         nodes.stop()

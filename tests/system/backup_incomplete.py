@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """A backup that may lack acknowledged records says so, and the backups of all nodes lack none."""
 
+import subprocess
+
 import tap
 from restoring import connect
 from tap import check, equal
@@ -60,6 +62,47 @@ def lagging_follower():
     check(is_refused(nodes, path), "the backup passes")
 
 
+def stopped_cluster():
+  """One stopped node cannot show that it has lagged, so only the files of a quorum pass"""
+  with tap.running_cluster() as nodes:
+    nodes.quorate("append", "demo", input=b"early\n")
+    nodes.wait_converged("demo")
+    nodes.stop(1)
+    nodes.quorate("append", "demo", input=b"late\n")
+    nodes.stop(2, 3)
+    path, status, said = back_up(nodes, 1)
+    check(status == 3 and "no leader has answered" in said, said)
+    check(is_refused(nodes, path), "the file passes")
+    said = nodes.quorate_log("restore", "--check", path, back_up(nodes, 2)[0])
+    check("sound" in said and " 2 records" in said, said)
+
+
+def without_configuration():
+  """Without a configuration nobody asks a leader, so only a sole voter's backup passes, running or stopped"""
+  for count, status in ((3, 3), (1, 0)):
+    with tap.running_cluster(nodes=count) as nodes:
+      nodes.quorate("append", "demo", input=b"record\n")
+      path = f"{nodes.directory}/backup"
+      for _ in ("running", "stopped"):
+        done = subprocess.run([f"{nodes.build}/storage/quorate-log", "backup", nodes.data(1), "-o", path], capture_output=True, timeout=120, check=False)
+        equal(done.returncode, status, f"the status after {done.stderr.decode()}")
+        said = nodes.quorate_log("restore", "--check", path, status=1 if status else 0)
+        check(("INCOMPLETE" if status else "sound") in said, said)
+        nodes.stop()
+
+
+def in_memory():
+  """The backup of a running log with durability = memory has the last acknowledged record"""
+  with tap.running_cluster(logs=("demo:durability=memory",)) as nodes, connect(nodes) as client:
+    producer = client.producer("demo")
+    for number in range(5):
+      producer.append(str(number))
+    for node in nodes.nodes:
+      path, status, said = back_up(nodes, node)
+      check(status == 0 and " 5 records" in said, said)
+      check("sound" in nodes.quorate_log("restore", "--check", path), "the file does not pass")
+
+
 def outdated_quorum():
   """A backup from before a log's last entry does not prove to a decree that nothing is lost"""
   with tap.running_cluster() as nodes:
@@ -76,4 +119,4 @@ def outdated_quorum():
     check("what only 1 3 had is lost" in said and "nothing acknowledged" not in said, said)
 
 
-tap.run([crashed_cluster, lagging_follower, outdated_quorum])
+tap.run([crashed_cluster, lagging_follower, stopped_cluster, without_configuration, in_memory, outdated_quorum])

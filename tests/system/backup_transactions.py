@@ -47,7 +47,7 @@ def under_load(sources, settings):
       acknowledged = transfers.value
       wait_for(lambda: copies.value >= 100, 120, "more commits")
       for node, path in zip(sources, paths):
-        nodes.quorate_log("backup", nodes.data(node), "-o", path)
+        nodes.quorate_log("backup", nodes.data(node), "-o", path, status=3 if len(sources) > 1 else 0)
     site.stop()
     nodes.kill_all()
     if len(paths) > 1:

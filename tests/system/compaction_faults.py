@@ -101,9 +101,9 @@ def faults(nodes):
   nodes.wait_converged()
   check(not os.path.exists(os.path.join(nodes.data(3), "group-00000001", f"{0:016x}.seg")), "the log's first segment is still there")
   wait_settled(nodes, 3)  # or the backup could lack the entry that publishes the last base
-  nodes.stop()
   backup = os.path.join(nodes.directory, "backup")
   nodes.quorate_log("backup", nodes.data(3), "-o", backup)
+  nodes.stop()
   for node in nodes.nodes:
     shutil.rmtree(nodes.data(node))
     nodes.quorate_log("restore", backup, nodes.data(node), "--node", str(node))

@@ -54,9 +54,8 @@ def it_survives(nodes):
 def it_is_in_a_backup(nodes):
     """A cluster that is made of a backup has it"""
     path = os.path.join(nodes.directory, "backup")
+    nodes.quorate("backup", nodes.data(1), "-o", path)
     nodes.stop()
-    subprocess.run([nodes.binary("quorate"), "backup", nodes.data(1), "-o", path], check=True,
-                   stderr=subprocess.DEVNULL, timeout=60)
     for node in nodes.nodes:
         os.rename(nodes.data(node), nodes.data(node) + ".old")
         subprocess.run([nodes.binary("quorate"), "restore", path, nodes.data(node), "--node",

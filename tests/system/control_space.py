@@ -108,7 +108,7 @@ def a_backup_has_the_state(daemons):
     nodes = daemons.cluster
     wanted = state_at(daemons, 1)
     backup = os.path.join(nodes.directory, "backup")
-    for backup_options, restore_options, left in (((), (), nodes.nodes), (("--majority-lost",), ("--members", "1"), (1,))):
+    for backup_options, restore_options, left in ((("--incomplete",), ("--incomplete",), nodes.nodes), (("--majority-lost",), ("--members", "1"), (1,))):
         nodes.wait_converged(LOG)
         daemons.close()
         nodes.stop()

@@ -7,7 +7,6 @@ import shutil
 import retention
 import tap
 from cluster import Daemons, wait_for
-from segments import wait_settled
 from tap import check, equal
 from traffic import Stream, Witness, stop_and_compare, verify
 
@@ -148,11 +147,11 @@ def rules_outlive_their_entry():
     retention.wait_gone(nodes, 0)
     nodes.wait_converged()
     end = nodes.end()
-    wait_settled(nodes, 1)
+    whole = backup(1)
     nodes.stop()
     left = [backup(node, "--majority-lost") for node in (1, 2, 3, 4)]
 
-    restore([backup(1)], nodes.nodes)
+    restore([whole], nodes.nodes)
     nodes.start(1, 2, 3)
     refuses_appends(nodes)  # by the default rules, three of five would elect a leader
     nodes.start(4)

@@ -158,9 +158,9 @@ def faults_and_retention():
     nodes.start(dead)
     nodes.wait_converged()
     wait_settled(nodes, dead)
-    nodes.stop()
     backup = os.path.join(nodes.directory, "backup")
-    subprocess.run([nodes.binary("quorate"), "backup", nodes.data(dead), "-o", backup], check=True, capture_output=True, timeout=120)
+    nodes.quorate("backup", nodes.data(dead), "-o", backup)
+    nodes.stop()
     for node in nodes.nodes:
       shutil.rmtree(nodes.data(node))
       subprocess.run([nodes.binary("quorate"), "restore", backup, nodes.data(node), "--node", str(node)], check=True, capture_output=True, timeout=120)

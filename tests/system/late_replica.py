@@ -79,8 +79,8 @@ def its_backup_starts_where_it_does(scene):
   nodes, late, own_start, retained = scene
   backup = os.path.join(nodes.directory, "backup")
   wait_settled(nodes, late)
-  nodes.stop()
   nodes.quorate_log("backup", nodes.data(late), "-o", backup)
+  nodes.stop()
   for node in nodes.nodes:
     shutil.rmtree(nodes.data(node))
     nodes.quorate_log("restore", backup, nodes.data(node), "--node", str(node))

@@ -50,8 +50,8 @@ def wait_packed(nodes, node):
 def backup(nodes):
   """a backup that began before the log was packed restores the same entries"""
   start(nodes, 1)
-  saved, restored = nodes.data(1) + ".backup", nodes.data(1) + ".restored"
-  with subprocess.Popen(mortal([nodes.binary("quorate"), "backup", nodes.data(1)]), stdout=subprocess.PIPE) as process, open(saved, "wb") as file:
+  saved, restored = nodes.data(1) + ".backup", nodes.data(1) + ".restored"  # Node 1 runs alone, so no leader confirms the backup's end.
+  with subprocess.Popen(mortal([nodes.binary("quorate"), "backup", nodes.data(1), "--incomplete"]), stdout=subprocess.PIPE) as process, open(saved, "wb") as file:
     file.write(process.stdout.read(16 * BLOCK))
     start(nodes, 2, 3)
     for node in nodes.nodes:
@@ -59,7 +59,7 @@ def backup(nodes):
     shutil.copyfileobj(process.stdout, file)
   equal(process.returncode, 0, "the backup's exit status")
   check(os.path.getsize(saved) > 64 * BLOCK, "the backup fits the pipe, so it did not wait")
-  nodes.quorate_log("restore", saved, restored, "--node", "1")
+  nodes.quorate_log("restore", saved, restored, "--node", "1", "--incomplete")
   nodes.quorate_log("diff", nodes.data(1) + ".plain", restored)
 
 

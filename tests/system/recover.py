@@ -233,14 +233,15 @@ def test_former_member():
   """A former member's backup is known to end early, and its empty directory is no problem"""
   with tap.small_cluster() as nodes:
     nodes.start()
-    former, current = (node for node in nodes.nodes if node != nodes.leader())
+    leader = nodes.leader()
+    former, current = (node for node in nodes.nodes if node != leader)
     append(nodes, "demo", "early")
     nodes.quorate("member", "remove", "demo", str(former))
     append(nodes, "demo", "late")
     nodes.stop()
-    files = [f"{nodes.directory}/{node}.backup" for node in (former, current)]
-    for node, file in zip((former, current), files, strict=True):
-      said = nodes.quorate_log("backup", nodes.data(node), "-o", file, status=3 if node == former else 0)
+    files = [f"{nodes.directory}/{node}.backup" for node in (former, current, leader)]
+    for node, file in zip((former, current, leader), files, strict=True):
+      said = nodes.quorate_log("backup", nodes.data(node), "-o", file, status=3)
       equal("ENDS EARLY" in said, node == former, f"the warning of node {node}")
     check("INCOMPLETE" in (said := nodes.quorate_log("restore", "--check", files[0], status=1)), said)
     check("no member" in (said := recover(nodes, 1, files[0], "--yes", status=1)), said)

@@ -5,8 +5,11 @@
  * An entry counts as committed if it is settled, if a sound entry behind it in the same chain says
  * so, or if its stopped node is the only voter. Later entries may have been acknowledged, but may
  * also lose an election. The backup waits for a running node to settle them (recent.c), and carries
- * those of a stopped node as a tail. A backup that may lack acknowledged entries is still written,
- * but its end items and its exit status say so.
+ * those of a stopped node as a tail.
+ *
+ * A copy is complete only if its node is the only voter, or a leader has confirmed its end. Any
+ * other is still written, but its end item and the exit status say so. The restore then needs the
+ * backups of a quorum (restore/ends.c).
  *
  * A group begins where the log does, with the snapshot that stands for what was in front of it. If
  * retention moves on and takes what was to be read, the group begins again, in the same stream; a
@@ -177,6 +180,19 @@ static bool is_removed(qr_group group)
 	return !tool_directory_has(&directories[0], group);
 }
 
+/** True if the group's log was created after the nodes were asked, or is no longer in use. */
+static bool is_unlisted(qr_group group)
+{
+	bool has_leader = false;
+
+	if (group == 0 || tool_reported_find(&reported, group) != NULL ||
+	    tool_names_has(&names, group))
+		return false;
+	for (uint32_t r = 0; !has_leader && r < reported.count; r++)
+		has_leader = reported.ends[r].term != 0;
+	return has_leader;
+}
+
 /** Returns true if the backup can go on: the group is in it, was never used, or is given up. */
 static bool back_up_group(const struct tool_options *options, struct tool_output *output,
 			  qr_group group)
@@ -191,6 +207,8 @@ static bool back_up_group(const struct tool_options *options, struct tool_output
 		.round = stream.round,
 		.begun_ns = stream.begun_ns,
 		.reported = tool_reported_find(&reported, group),
+		.was_asked = reported.count != 0,
+		.is_unlisted = is_unlisted(group),
 		.offloaded = options->local_only ? NULL : &offloaded,
 	};
 	uint64_t before_bytes = output->size_bytes;
@@ -309,17 +327,19 @@ static void await_point(void)
 /* ---- what the backup lacks ---- */
 
 static const char *const shortfalls[] = {
+	[TOOL_SHORT_UNASKED] = "no leader was asked, so the node may be behind: use 'quorate "
+			       "--config FILE backup', or stop and back up all nodes",
+	[TOOL_SHORT_LEADERLESS] =
+		"no leader has answered, so the node may be behind: repeat the backup when "
+		"'quorate status' shows one, or stop and back up all nodes",
 	[TOOL_SHORT_TAIL] = "the node did not know whether its last entries are committed: back up "
 			    "the other stopped nodes too, and restore the files together",
-	[TOOL_SHORT_UNPROVEN] = "its last entries may have been acknowledged, but were left out: "
+	[TOOL_SHORT_LEFT_OUT] = "its last entries may have been acknowledged, but were left out: "
 				"repeat the backup while the node runs with a quorum, or stop and "
 				"back up all nodes",
 	[TOOL_SHORT_NO_MEMBER] = "the node is no member of this log: back up a member too",
 	[TOOL_SHORT_LOST] = "the node has lost entries of this log: back up another node",
 	[TOOL_SHORT_BEHIND] = "other nodes have later records: back up one that is up to date",
-	[TOOL_SHORT_LEADERLESS] = "no leader has answered, so the node may be behind: repeat the "
-				  "backup when 'quorate status' shows one, or stop and back up all "
-				  "nodes",
 };
 
 static void print_copies(const struct tool_options *options)
@@ -378,22 +398,8 @@ static void print_absent_partitions(void)
 	stream.is_incomplete = true;
 }
 
-/** True if the node shares a log with others, which may then have more of it. */
-static bool has_peers(void)
-{
-	for (uint32_t c = 0; c < stream.count; c++) {
-		if (stream.copies[c].members.voters != qr_nodes_of(directories[0].identity.node))
-			return true;
-	}
-	return false;
-}
-
 static int conclude(const struct tool_options *options)
 {
-	if (stream.begun_ns != 0 && reported.count == 0 && has_peers()) {
-		tool_complain("the other nodes were not asked whether this one is up to date: that "
-			      "needs 'quorate --config FILE backup'");
-	}
 	if (!stream.is_incomplete)
 		return TOOL_OK;
 	tool_complain(

@@ -15,12 +15,15 @@
 /** Why a group's copy may lack acknowledged entries. */
 enum tool_shortfall {
 	TOOL_SHORT_NONE,
-	TOOL_SHORT_TAIL,      /* it has entries that a restore keeps only with a quorum's backups */
-	TOOL_SHORT_UNPROVEN,  /* such entries were left out */
+	/* Nothing proves the copy's end. The backups of a quorum of stopped nodes can. */
+	TOOL_SHORT_UNASKED,    /* there is no configuration to find a leader with */
+	TOOL_SHORT_LEADERLESS, /* no leader has told where the log ends */
+	TOOL_SHORT_TAIL,       /* it has entries that may not be committed */
+	/* The copy ends early. */
+	TOOL_SHORT_LEFT_OUT,  /* entries that may be committed were left out */
 	TOOL_SHORT_NO_MEMBER, /* the node has left the group, or has never joined it */
 	TOOL_SHORT_LOST,      /* the node has lost entries, and is not yet refilled */
 	TOOL_SHORT_BEHIND,    /* another replica has reported more */
-	TOOL_SHORT_LEADERLESS, /* no leader has told where the running node's log should end */
 };
 
 struct tool_backup {
@@ -47,6 +50,8 @@ struct tool_backup {
 		begun_ns; /* wall clock at the start of a running node's backup; 0: it is stopped */
 	const struct ctl_reported_end
 		*reported; /* NULL: the nodes have said nothing of the group */
+	bool was_asked;	   /* the cluster's nodes were asked, even if none has answered */
+	bool is_unlisted;  /* the cluster has answered, and has no such partition */
 	enum tool_shortfall shortfall;
 	struct store_prefix settled; /* the last entry that is certainly committed */
 	qr_nodes nodes;		     /* as in the end item */

@@ -384,6 +384,19 @@ static bool is_sole_voters_entry(const struct tool_backup *backup, const struct 
 	       slot->state.vote == slot->node && !slot->state.amnesia;
 }
 
+/**
+ * True if the leader has appended the entry and reported its commit. The files of a log in memory
+ * have no other proof for their last entries.
+ */
+static bool is_reported_entry(const struct tool_backup *backup, const struct tool_source *source,
+			      const struct store_entry *entry)
+{
+	const struct ctl_reported_end *reported = backup->reported;
+
+	return backup->begun_ns != 0 && source->replica.slot.lazy && reported != NULL &&
+	       entry->term == reported->term && entry->index <= reported->commit;
+}
+
 /** True if a client may have seen one of the held entries acknowledged before the backup began. */
 static bool has_unproven(const struct tool_backup *backup, const struct archive_buffer *held)
 {
@@ -399,29 +412,37 @@ static bool has_unproven(const struct tool_backup *backup, const struct archive_
 	return false;
 }
 
+/** A replica's files cannot show what it never received, so a leader must confirm its end. */
+static enum tool_shortfall judge_end(const struct tool_backup *backup, bool has_every_commit)
+{
+	if (has_every_commit || backup->is_unlisted ||
+	    (backup->reported != NULL && backup->reported->term != 0))
+		return TOOL_SHORT_NONE;
+	return backup->was_asked ? TOOL_SHORT_LEADERLESS : TOOL_SHORT_UNASKED;
+}
+
 static enum tool_shortfall judge_running(const struct tool_backup *backup,
 					 const struct store_slot *slot,
 					 const struct archive_buffer *held)
 {
 	const struct ctl_reported_end *reported = backup->reported;
+	enum tool_shortfall shortfall = judge_end(backup, is_sole_voter(backup) && !slot->lazy);
 
-	if (slot->lazy) /* Its files never have the newest records, and its setting says so. */
-		return TOOL_SHORT_NONE;
 	if (reported != NULL && backup->end.last.index < reported->commit)
 		return TOOL_SHORT_BEHIND;
-	if (reported != NULL && reported->has_leader)
+	if (reported != NULL && reported->term != 0)
 		return TOOL_SHORT_NONE;
-	if (reported != NULL && !is_sole_voter(backup))
-		return TOOL_SHORT_LEADERLESS;
 	if (!tool_survivors_has_all(slot))
 		return TOOL_SHORT_LOST;
-	return has_unproven(backup, held) ? TOOL_SHORT_UNPROVEN : TOOL_SHORT_NONE;
+	return shortfall == TOOL_SHORT_NONE && has_unproven(backup, held) ? TOOL_SHORT_LEFT_OUT
+									  : shortfall;
 }
 
 static enum tool_shortfall judge_stopped(const struct tool_backup *backup,
 					 const struct tool_source *source,
 					 const struct archive_buffer *held)
 {
+	qr_nodes own = qr_nodes_of(backup->directories[0].identity.node);
 	qr_index trimmed = backup->begin.start.before;
 
 	if (!tool_survivors_has_all(&source->replica.slot))
@@ -430,11 +451,11 @@ static enum tool_shortfall judge_stopped(const struct tool_backup *backup,
 	if (backup->reported != NULL && source->last.offset < backup->reported->end)
 		return TOOL_SHORT_BEHIND;
 	if (source->last.term > backup->begin.term) /* write_entries has ended early */
-		return TOOL_SHORT_UNPROVEN;
+		return TOOL_SHORT_LEFT_OUT;
 	if (!has_unproven(backup, held))
-		return TOOL_SHORT_NONE;
+		return judge_end(backup, qr_configuration_has_quorum(&backup->members, own));
 	/* To drop a tail, a restore needs an entry of the log before it. */
-	return trimmed != 0 && backup->end.last.index <= trimmed ? TOOL_SHORT_UNPROVEN
+	return trimmed != 0 && backup->end.last.index <= trimmed ? TOOL_SHORT_LEFT_OUT
 								 : TOOL_SHORT_TAIL;
 }
 
@@ -475,7 +496,8 @@ static enum qr_error write_entries(struct tool_backup *backup, struct tool_sourc
 		if (entry.term > backup->begin.term)
 			return QR_OK;
 		note_members(backup, &entry, bytes.data);
-		if (is_sole_voters_entry(backup, source))
+		if (is_sole_voters_entry(backup, source) ||
+		    is_reported_entry(backup, source, &entry))
 			source->commit = qr_later(source->commit, entry.index);
 		let_go(backup, held, source->commit);
 		if (entry.index <= source->commit) {
@@ -543,6 +565,7 @@ static void write_end(struct tool_backup *backup)
 		QR_ASSERT(tool_backup_is_short(end));
 	} else {
 		end->nodes = backup->nodes;
+		end->is_unproven = backup->majority_lost || backup->shortfall != TOOL_SHORT_NONE;
 		end->settled = backup->settled.index;
 		end->settled_chain = backup->settled.chain;
 	}
@@ -606,7 +629,7 @@ static enum qr_error write_rest(struct tool_backup *backup, struct tool_source *
 
 	if (error == QR_NOT_FOUND) { /* The node has later entries than this round can take. */
 		backup->settled = backup->end.last;
-		backup->shortfall = TOOL_SHORT_UNPROVEN;
+		backup->shortfall = TOOL_SHORT_LEFT_OUT;
 		return QR_OK;
 	}
 	if (error != QR_OK)

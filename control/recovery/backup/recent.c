@@ -10,15 +10,19 @@
 #include "dataplane/host/clock.h"
 
 #define PAUSE_NS (50 * QR_MS)
+#define LAZY_NS QR_SECOND	      /* for the writes of a log in memory, which start at once */
 #define PATIENCE_NS (2 * TOOL_LAG_NS) /* allows for a busy disk */
 
-static void await_group(struct tool_source *source, qr_index commit, uint64_t deadline_ns)
+static void await_group(struct tool_source *source, qr_index commit, uint64_t begun_ns)
 {
+	uint64_t deadline_ns = begun_ns + PATIENCE_NS;
 	struct store_slot slot = source->replica.slot;
 	struct store_entry entry;
 	struct qr_span bytes;
 
 	/* The slots of a log in memory never note a commit. */
+	while (slot.lazy && dp_time_now() < begun_ns + LAZY_NS)
+		dp_time_sleep(PAUSE_NS);
 	if (slot.lazy || slot.reset || tool_source_begin(source, &slot.settled) != QR_OK)
 		return;
 	while (dp_time_now() < deadline_ns && tool_source_next(source, &entry, &bytes) == QR_OK)
@@ -47,7 +51,7 @@ void tool_recent_await(const struct tool_directory *directory, const struct tool
 		if ((options->group_given && options->group != directory->groups[g]) ||
 		    tool_source_look(&source, directory, 1, 0, directory->groups[g]) != QR_OK)
 			continue;
-		await_group(&source, end != NULL ? end->commit : 0, begun_ns + PATIENCE_NS);
+		await_group(&source, end != NULL ? end->commit : 0, begun_ns);
 		tool_source_close(&source);
 	}
 }

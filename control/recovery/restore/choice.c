@@ -44,8 +44,11 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 		*chosen = (struct tool_chosen){.group = end->group, .best = reading->backup};
 	}
 	if (tool_is_further(&end->last, &chosen->end))
-		chosen->is_short = false;
-	chosen->is_short |= tool_backup_is_short(end) && !tool_is_further(&chosen->end, &end->last);
+		chosen->is_short = chosen->is_proven = false;
+	if (!tool_is_further(&chosen->end, &end->last)) {
+		chosen->is_short |= tool_backup_is_short(end);
+		chosen->is_proven |= !end->is_unproven;
+	}
 	/* Of two copies with the same end, the longer one allows more cuts. */
 	if (tool_is_further(&end->last, &chosen->end) ||
 	    (!tool_is_further(&chosen->end, &end->last) &&

@@ -22,6 +22,7 @@ struct tool_chosen {
 	struct qr_configuration configuration; /* who belonged to it at its end */
 	uint32_t vouching;		       /* bit b: backup b has added to `nodes` */
 	bool is_short;	  /* a backup with this end says that the log has gone on */
+	bool is_proven;	  /* a backup with this end had every committed entry of its time */
 	bool is_deleted;  /* during one of the backups */
 	uint64_t session; /* one of its producers' at its end; 0: there is room for another one */
 };

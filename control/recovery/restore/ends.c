@@ -6,6 +6,8 @@
  * quorum decide that as an election would (Raft §5.4.1): the log that reaches furthest has every
  * committed entry, and its node could have led and committed the rest. Without a quorum the tail is
  * dropped, unless the operator declares the other nodes lost (--members).
+ *
+ * A quorum's backups also prove the end of a log for which no leader has answered.
  */
 #include "control/recovery/backup/backup.h"
 #include "control/recovery/backup/members.h"
@@ -63,6 +65,8 @@ static void decide(struct restore *restore, struct copy *copy, struct dp_cut_log
 		copy->doubt = DOUBT_TAIL;
 	} else if (is_short || (copy->chosen != NULL && copy->chosen->is_short)) {
 		copy->doubt = DOUBT_SHORT;
+	} else if (copy->chosen != NULL ? !copy->chosen->is_proven : copy->end.is_unproven) {
+		copy->doubt = DOUBT_END;
 	}
 	restore->short_groups += copy->doubt != DOUBT_NONE;
 	if (copy->doubt == DOUBT_TAIL && restore->options->members == 0) {

@@ -14,6 +14,7 @@
 enum doubt {
 	DOUBT_NONE,
 	DOUBT_SHORT, /* the backup that reaches furthest says that it ends early */
+	DOUBT_END,   /* neither a leader nor a quorum's backups have confirmed its end */
 	DOUBT_TAIL,  /* too few nodes' backups are here to decide on its last entries */
 };
 

@@ -224,6 +224,14 @@ static qr_nodes find_unknown_members(const struct restore *restore)
 
 static void print_doubts(const struct restore *restore)
 {
+	static const char *const causes[] = {
+		[DOUBT_SHORT] = "the backup's node was behind, had lost entries, or was no member",
+		[DOUBT_END] = "no leader has confirmed the backup's end, and the files are not "
+			      "those of a quorum of stopped nodes",
+		[DOUBT_TAIL] = "only the backups of a quorum, taken while its nodes were all "
+			       "stopped, can decide on the last entries",
+	};
+
 	for (const struct copy *copy = restore->copies; copy != restore->copies + restore->count;
 	     copy++) {
 		char name[TOOL_NAME_BYTES];
@@ -231,13 +239,8 @@ static void print_doubts(const struct restore *restore)
 		if (copy->doubt == DOUBT_NONE)
 			continue;
 		tool_names_find(&restore->names, copy->group, name);
-		(void)printf(
-			"group %u: %sINCOMPLETE: %s\n", copy->group, name,
-			copy->doubt == DOUBT_TAIL
-				? "only the backups of a quorum, taken while its nodes were all "
-				  "stopped, can decide on the last entries"
-				: "the backup's node was behind, had lost entries, or was no "
-				  "member");
+		(void)printf("group %u: %sINCOMPLETE: %s\n", copy->group, name,
+			     causes[copy->doubt]);
 	}
 }
 

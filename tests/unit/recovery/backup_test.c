@@ -3,6 +3,7 @@
 #include "tests/unit/storage/io/files.h"
 
 #include "consensus/base/crc.h"
+#include "control/shared/base/reported_end.h"
 #include "storage/format/backup.h"
 #include "tests/unit/unit.h"
 
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,8 +20,24 @@
 
 static char file[PATH_MAX + 16];
 
+/** Play the part of `quorate backup`, which has asked the nodes. Term 0: no leader has answered. */
+static void report_leader(qr_term term)
+{
+	const struct ctl_reported_end end = {FILES_CLUSTER, .term = term, .group = FILES_GROUP};
+	static int fd = -1;
+	char number[16];
+
+	if (fd < 0)
+		fd = memfd_create("ends", 0);
+	assert_int_equal(pwrite(fd, &end, sizeof(end), 0), sizeof(end));
+	(void)snprintf(number, sizeof(number), "%d", fd);
+	/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
+	assert_int_equal(setenv(CTL_REPORTED_ENDS_VARIABLE, number, 1), 0);
+}
+
 static int set_up(void **state)
 {
+	report_leader(1);
 	(void)logs_set_up(state);
 	(void)snprintf(file, sizeof(file), "%s/backup", logs_base);
 	return 0;
@@ -163,13 +181,14 @@ static void relabel(const char *path)
 }
 
 /** Restore directory 2 from backups of the directories 0 and 1, which are two of three voters. */
-static void restore_from_a_quorum(int second_status, const char *text)
+static void restore_from_a_quorum(const char *text)
 {
 	char other[PATH_MAX + 32];
 
+	report_leader(0);
 	(void)snprintf(other, sizeof(other), "%s/other", logs_base);
 	assert_int_equal(LOGS_RUN("backup", logs_paths[0], "-o", file), 3);
-	assert_int_equal(LOGS_RUN("backup", logs_paths[1], "-o", other), second_status);
+	assert_int_equal(LOGS_RUN("backup", logs_paths[1], "-o", other), 3);
 	relabel(other);
 	assert_int_equal(LOGS_RUN("restore", "--check", other, file), 0);
 	said("sound");
@@ -178,13 +197,29 @@ static void restore_from_a_quorum(int second_status, const char *text)
 	said(text);
 }
 
+static void an_end_needs_a_leader_or_a_quorum(void **state)
+{
+	(void)state;
+	logs_make_settled(0, 100, 100, 100);
+	report_leader(0);
+	back_up_incomplete(0, file, "no leader has answered");
+	refused("no leader has confirmed");
+	assert_int_equal(LOGS_RUN("restore", "--check", file, file), 1); /* still one node */
+	assert_int_equal(LOGS_RUN("restore", "--check", file, "--incomplete"), 0);
+	assert_null(strstr(logs_output, "LEFT OUT"));
+	assert_int_equal(LOGS_RUN("backup", logs_paths[0], "--majority-lost", "-o", file), 0);
+	refused("no leader has confirmed");
+	logs_make_settled(1, 120, 120, 120);
+	restore_from_a_quorum("settled up to 120: sound");
+}
+
 static void a_quorum_keeps_the_tail(void **state)
 {
 	(void)state;
 	logs_make_settled(0, 100, 100, 100);
 	logs_make_settled(1, 100, 100, 100);
 	logs_append(0, 1, 40);
-	restore_from_a_quorum(0, "settled up to 140: sound");
+	restore_from_a_quorum("settled up to 140: sound");
 }
 
 static void a_quorum_drops_a_tail_that_lost_an_election(void **state)
@@ -194,7 +229,7 @@ static void a_quorum_drops_a_tail_that_lost_an_election(void **state)
 	logs_make_settled(1, 100, 100, 100);
 	logs_append(0, 1, 40);
 	logs_append(1, 2, 3);
-	restore_from_a_quorum(3, "settled up to 103: sound");
+	restore_from_a_quorum("settled up to 103: sound");
 }
 
 static void only_a_backup_is_replaced(void **state)
@@ -223,6 +258,7 @@ static void a_stopped_sole_voter_proves_all_its_entries(void **state)
 	struct files_log files;
 
 	(void)state;
+	report_leader(0);
 	alone.configuration.voters = qr_nodes_of(FILES_NODE);
 	assert_int_equal(files_open(&files, logs_paths[0], &alone, &problem), QR_OK);
 	store_save_state(files.log,
@@ -454,10 +490,11 @@ static void it_can_become_another_clusters(void **state)
 	store_directory_close(&directory);
 	assert_int_equal(identity.node, 2);
 	assert_true(identity.cluster != FILES_CLUSTER && identity.cluster != 0);
-	/* It is what a backup of that cluster can be made of. */
-	assert_int_equal(LOGS_RUN("backup", logs_paths[1], "-o", file), 0);
+	/* The reported leader belongs to the first cluster, and proves nothing here. */
+	assert_int_equal(LOGS_RUN("backup", logs_paths[1], "-o", file), 3);
 	said(" to 200");
-	assert_int_equal(LOGS_RUN("restore", "--check", file), 0);
+	said("no leader was asked");
+	assert_int_equal(LOGS_RUN("restore", "--check", file, "--incomplete"), 0);
 }
 
 /** With whom the group began, as the directory's slots say. */
@@ -707,7 +744,7 @@ static void a_lost_beginning_comes_from_another_survivor(void **state)
 	lose_snapshots(0);
 	survivors(0, 1, "to 200");
 	survivors(1, 0, "to 200");
-	restore(2);
+	restore_incomplete(2);
 	assert_int_equal(LOGS_RUN("verify", logs_paths[2]), 0);
 	opens_with(2, 200);
 }
@@ -839,6 +876,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(what_is_restored_is_the_same),
 		TEST(a_tail_without_a_quorum_is_refused_or_dropped),
+		TEST(an_end_needs_a_leader_or_a_quorum),
 		TEST(a_quorum_keeps_the_tail),
 		TEST(a_quorum_drops_a_tail_that_lost_an_election),
 		TEST(only_a_backup_is_replaced),
