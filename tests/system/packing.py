@@ -9,7 +9,7 @@ import shutil
 import subprocess
 
 import tap
-from cluster import mortal, wait_for
+from cluster import wait_for
 from segments import BLOCK, pread, pwrite, wait_settled
 from space import taken_bytes
 from tap import check, equal
@@ -51,7 +51,7 @@ def backup(nodes):
   """a backup that began before the log was packed restores the same entries"""
   start(nodes, 1)
   saved, restored = nodes.data(1) + ".backup", nodes.data(1) + ".restored"  # Node 1 runs alone, so no leader confirms the backup's end.
-  with subprocess.Popen(mortal([nodes.binary("quorate"), "backup", nodes.data(1), "--incomplete"]), stdout=subprocess.PIPE) as process, open(saved, "wb") as file:
+  with nodes.popen("backup", nodes.data(1), "--incomplete", stdout=subprocess.PIPE) as process, open(saved, "wb") as file:
     file.write(process.stdout.read(16 * BLOCK))
     start(nodes, 2, 3)
     for node in nodes.nodes:

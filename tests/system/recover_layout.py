@@ -38,12 +38,12 @@ def back_up(nodes, node, name, status=0):
   return file
 
 
-def back_up_without_layout(nodes):
+def back_up_without_layout(nodes, name="old"):
   """Without a confirmed level, node 1's backup is like those of 0.5.0."""
   paths = glob.glob(f"{nodes.data(1)}/formats*")
   for path in paths:
     os.rename(path, f"{path}.aside")
-  file = back_up(nodes, 1, "old")
+  file = back_up(nodes, 1, name)
   for path in paths:
     os.rename(f"{path}.aside", path)
   check(b"QRY1" not in pathlib.Path(file).read_bytes(), "the backup has a layout")
@@ -109,6 +109,33 @@ def test_roster_ahead():
       recover(nodes, node, file, later, "--yes")
     nodes.start()
     equal(read(nodes, "orders"), ["kept"], "the log")
+
+
+def test_histories_without_layouts():
+  """Backups that name no history are not combined across a restore, whose mark and entries show it"""
+  with running(control="1", nodes=1) as nodes:
+    append(nodes, "demo", "first")
+    source = back_up_without_layout(nodes, "source")
+    for number in range(5):
+      append(nodes, "demo", f"abandoned {number}")
+    for _ in range(2):  # The abandoned history gets the higher term too.
+      nodes.stop()
+      nodes.start()
+      nodes.wait_healthy()
+    halt(nodes, nodes.daemons, 1)
+    shutil.copytree(nodes.data(1), abandoned := f"{nodes.directory}/abandoned")
+    recover(nodes, 1, source, "--yes")
+    nodes.start()
+    nodes.daemons.start()
+    nodes.daemons.wait_ready()
+    append(nodes, "demo", "new")
+    wait_for(lambda: b"cluster.restore" in nodes.quorate("read", "_control").stdout, 60, "the daemon records the restore")
+    new = back_up_without_layout(nodes, "new")
+    check("earlier history" in (said := nodes.quorate_log("restore", "--check", new, source, status=1)), said)
+    for path in glob.glob(f"{abandoned}/formats*"):
+      os.unlink(path)
+    nodes.quorate_log("backup", abandoned, "--incomplete", "-o", late := f"{abandoned}.backup")
+    check("contradict each other" in (said := nodes.quorate_log("restore", "--check", new, late, status=1)), said)
 
 
 def test_survivor_without_logs():
@@ -200,4 +227,5 @@ def test_mode():
 
 
 if __name__ == "__main__":
-  tap.run([test_without_daemons, test_roster_ahead, test_survivor_without_logs, test_empty_founders, test_control_log_elsewhere, test_mode])
+  tap.run([test_without_daemons, test_roster_ahead, test_histories_without_layouts, test_survivor_without_logs,
+           test_empty_founders, test_control_log_elsewhere, test_mode])

@@ -1,4 +1,4 @@
-/* Reads configurations out of verified snapshots and entries. Owns nothing. */
+/* Reads configurations and terms out of verified snapshots and entries. Owns nothing. */
 #include "control/recovery/backup/members.h"
 
 /* These are sizes of fields in a snapshot's state (docs/formats/snapshot.md). */
@@ -41,6 +41,22 @@ uint64_t tool_members_read_snapshot(struct qr_configuration *configuration,
 	if (qr_configuration_is_valid(&found))
 		*configuration = found;
 	return session;
+}
+
+qr_term tool_members_read_term(const struct store_snapshot *snapshot, const uint8_t *bytes,
+			       qr_index index)
+{
+	struct qr_reader state =
+		qr_reader_over(bytes + STORE_SNAPSHOT_HEADER_BYTES, snapshot->state_bytes);
+	qr_term found = 0;
+
+	for (uint32_t left = qr_read_u32(&state); left != 0 && !state.failed; left--) {
+		qr_index first = qr_read_u64(&state);
+		qr_term term = qr_read_u64(&state);
+
+		found = first <= index ? term : found;
+	}
+	return state.failed ? 0 : found;
 }
 
 bool tool_members_read_entry(struct qr_configuration *configuration,

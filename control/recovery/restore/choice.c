@@ -8,7 +8,9 @@
 #include "control/recovery/backup/backup.h"
 #include "control/recovery/backup/members.h"
 #include "control/recovery/replica/entries.h"
+#include "control/recovery/restore/events.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -59,10 +61,8 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 		chosen->configuration = reading->configuration;
 		chosen->session = reading->session;
 	}
-	if (end->settled > chosen->settled) {
-		chosen->settled = end->settled;
-		chosen->settled_chain = end->settled_chain;
-	}
+	chosen->settled = qr_later(chosen->settled, end->settled);
+	tool_claims_add(&choice->claims, reading->backup, end);
 	if (chosen->term < reading->group.term)
 		chosen->term = reading->group.term;
 	chosen->nodes |= end->nodes;
@@ -82,6 +82,23 @@ static void note_changes(struct reading *reading, struct qr_span payload)
 
 	while (store_session_change_next(&changes, &change) == QR_OK)
 		reading->session = change.op == STORE_SESSION_OPEN ? change.session : 0;
+}
+
+/* ---- the mark of a restore ---- */
+
+static void note_restore(void *context, const struct store_entry *entry, struct qr_span text)
+{
+	static const char wanted[] = "cluster.restore";
+	struct tool_origin *origin = context;
+	const char *type = "";
+	json_t *record;
+
+	if (memmem(text.data, text.size_bytes, wanted, strlen(wanted)) == NULL)
+		return;
+	record = json_loadb((const char *)text.data, text.size_bytes, 0, NULL);
+	if (json_unpack(record, "{s:s}", "type", &type) == 0 && strcmp(type, wanted) == 0)
+		origin->restored_ns = entry->time_ns;
+	json_decref(record);
 }
 
 /* ---- who belongs to a group ---- */
@@ -137,6 +154,10 @@ static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 		(void)tool_members_read_entry(&reading->configuration, &item->entry, bytes);
 		if (item->entry.kind == QR_ENTRY_SESSION)
 			note_changes(reading, tool_payload(&item->entry, bytes));
+		if (reading->group.group == 0) {
+			tool_events_visit(&item->entry, tool_payload(&item->entry, bytes),
+					  note_restore, &choice->origins[reading->backup]);
+		}
 		return QR_OK;
 	case STORE_BACKUP_END:
 		return weigh(choice, reading, &item->end);
@@ -182,6 +203,7 @@ enum qr_error tool_choice_make(const char *const *paths, uint32_t count,
 			       const struct seal_keyring *keys, struct tool_choice *ret_choice,
 			       struct store_problem *ret_problem)
 {
+	archive_buffer_fini(&ret_choice->claims);
 	memset(ret_choice, 0, sizeof(*ret_choice));
 	for (uint32_t backup = 0; backup < count; backup++) {
 		struct tool_input input;
@@ -194,5 +216,6 @@ enum qr_error tool_choice_make(const char *const *paths, uint32_t count,
 		if (error != QR_OK)
 			return error;
 	}
+	tool_claims_sort(&ret_choice->claims);
 	return QR_OK;
 }

@@ -8,6 +8,7 @@
 
 #include "consensus/seal/keyring.h"
 #include "control/recovery/backup/input.h"
+#include "control/recovery/restore/claims.h"
 #include "control/recovery/tool.h"
 
 struct tool_chosen {
@@ -15,10 +16,9 @@ struct tool_chosen {
 	uint32_t best;	  /* of the backups */
 	qr_index trimmed; /* the entry before its start */
 	struct store_prefix end;
-	qr_term term;		/* the highest that any of them knew */
-	qr_nodes nodes;		/* nothing that one of these had is missing */
-	qr_index settled;	/* committed for certain up to here, as one of them knows, */
-	uint64_t settled_chain; /* and this is the digest of that entry */
+	qr_term term;	  /* the highest that any of them knew */
+	qr_nodes nodes;	  /* nothing that one of these had is missing */
+	qr_index settled; /* committed for certain up to here, as one of them knows */
 	struct qr_configuration configuration; /* who belonged to it at its end */
 	uint32_t vouching;		       /* bit b: backup b has added to `nodes` */
 	bool is_short;	  /* a backup with this end says that the log has gone on */
@@ -31,12 +31,14 @@ struct tool_chosen {
 struct tool_origin {
 	qr_node node;
 	uint64_t begun_ns;
+	uint64_t restored_ns; /* of the last `cluster.restore` in its control log; 0: none */
 	bool has_history;
 	struct qr_history history;
 };
 
 struct tool_choice {
 	struct tool_origin origins[TOOL_DIRECTORIES_MAX]; /* of each backup */
+	struct archive_buffer claims; /* lasts until the next choice in the same memory */
 	uint64_t cluster;
 	qr_nodes nodes[TOOL_DIRECTORIES_MAX]; /* by backup: the nodes that its end items name */
 	uint32_t group_count;
@@ -44,7 +46,7 @@ struct tool_choice {
 };
 
 /**
- * Read all of them, to their ends.
+ * Read all of them, to their ends. `ret_choice` is zeroed, or an earlier choice.
  * Errors: those of a backup that is not whole; QR_FOREIGN  they are of different clusters; with the
  *         cause and the next step.
  */

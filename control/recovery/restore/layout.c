@@ -83,7 +83,7 @@ static bool is_superseded(const struct tool_origin *old, const struct tool_origi
 	const struct qr_history *later = &new->history;
 
 	if (!new->has_history)
-		return false;
+		return old->begun_ns < new->restored_ns;
 	if (!old->has_history) /* Only its time tells. */
 		return later->origin != 0 && old->begun_ns < later->begun_ns;
 	return !qr_history_fits(earlier, later) && earlier->begun_ns <= later->begun_ns;

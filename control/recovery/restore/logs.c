@@ -87,18 +87,29 @@ static enum qr_error begin_group(struct restore *restore, struct store_backup_gr
 }
 
 /**
- * The log that goes on furthest has all that was committed, but for one case: an entry of an old
- * term was committed by a later leader, whose own entries are lost, and a loser's log that ends in
- * a term between them is left. Who was told of the commit knows better (Raft §5.4.2).
+ * Within one history, the log that reaches furthest has all that was committed, but for one case:
+ * an entry of an old term was committed by a later leader, whose own entries are lost, and a
+ * loser's log that ends in a term between them is left (Raft §5.4.2).
  */
-static enum qr_error contradict(struct restore *restore, const struct copy *copy)
+static enum qr_error contradict(struct restore *restore, const struct copy *copy,
+				const struct tool_claim *claim)
 {
-	return store_problem_set(
-		&restore->problem, QR_STALE,
-		"group %u: %.80s reaches furthest, and lacks entry %llu, which another "
-		"backup knows to be committed: leave that one out",
-		copy->group, restore->options->operands[copy->backup],
-		(unsigned long long)copy->chosen->settled);
+	const char *const *paths = restore->options->operands;
+	const struct tool_origin *origins = restore->choice.origins;
+
+	if (restore->options->survivor != NULL) {
+		return store_problem_set(
+			&restore->problem, QR_STALE,
+			"group %u: node %u lacks entry %llu, which node %u knows to be committed, "
+			"so their logs cannot be combined: leave one of them out of --survivors",
+			copy->group, origins[copy->backup].node, (unsigned long long)claim->index,
+			origins[claim->backup].node);
+	}
+	tool_complain("group %u: %s lacks entry %llu, which %s knows to be committed", copy->group,
+		      paths[copy->backup], (unsigned long long)claim->index, paths[claim->backup]);
+	return store_problem_set(&restore->problem, QR_STALE,
+				 "these backups contradict each other: leave one out. If the "
+				 "cluster was restored between them, keep the later one");
 }
 
 /** Pass on the result of writing a group's files. */
@@ -126,6 +137,8 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 {
 	struct copy *copy = restore->copy;
 	enum qr_error error = tool_whole_take(&restore->whole, item, bytes, &restore->problem);
+	const struct tool_claim *claim =
+		tool_claims_check(&restore->choice.claims, &copy->begin, item, bytes);
 	qr_nodes members = tool_choice_members(item, bytes);
 
 	if (members != 0) {
@@ -135,10 +148,8 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 								      : item->snapshot.base.index;
 	}
 	tool_ends_take(copy, item, bytes);
-	if (item->kind == STORE_BACKUP_ENTRY && copy->chosen != NULL &&
-	    item->entry.index == copy->chosen->settled &&
-	    store_entry_digest(bytes) != copy->chosen->settled_chain)
-		return contradict(restore, copy);
+	if (claim != NULL)
+		return contradict(restore, copy, claim);
 	if (item->kind == STORE_BACKUP_SNAPSHOT)
 		tool_kept_add_snapshot(&copy->kept, &item->snapshot);
 	if (item->kind == STORE_BACKUP_ENTRY)
@@ -262,6 +273,8 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 			       const struct dp_cut_log *log)
 {
 	struct store_backup_end end = copy->end;
+	const struct tool_claim *claim =
+		tool_claims_find_later(&restore->choice.claims, copy->group, end.last.index);
 	char name[TOOL_NAME_BYTES] = "";
 	enum qr_error error;
 
@@ -273,8 +286,8 @@ static enum qr_error cut_group(struct restore *restore, struct copy *copy,
 			store_directory_discard_group(restore->directory, copy->group);
 		return QR_OK;
 	}
-	if (copy->chosen != NULL && end.last.index < copy->chosen->settled)
-		return contradict(restore, copy);
+	if (claim != NULL)
+		return contradict(restore, copy, claim);
 	if (restore->names.partitions.size_bytes != 0)
 		tool_names_find(&restore->names, copy->group, name);
 	tool_backup_print(stdout, name, &copy->begin, &end);

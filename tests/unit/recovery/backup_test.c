@@ -787,6 +787,28 @@ static void of_several_backups_the_longest_log_is_taken(void **state)
 	said("into a file");
 }
 
+/** Both files pass alone. The longer one has other entries where the shorter one ends. */
+static void backups_that_contradict_each_other_are_refused(void **state)
+{
+	char other[PATH_MAX + 32];
+
+	(void)state;
+	(void)snprintf(other, sizeof(other), "%s/other", logs_base);
+	for (unsigned number = 0; number < LOGS_DIRECTORIES; number++)
+		logs_make_settled(number, 50, 50, 50);
+	logs_make(0, 50, 120);
+	logs_make_settled(0, 120, 120, 120);
+	logs_make_settled(1, 100, 100, 100);
+	back_up("entries 1 to 120");
+	assert_int_equal(LOGS_RUN("backup", logs_paths[1], "-o", other), 0);
+	assert_int_equal(LOGS_RUN("restore", "--check", file, other, "--incomplete"), 1);
+	said("backup lacks entry 100, which ");
+	assert_int_equal(LOGS_RUN("restore", "--check", other, file, "--members=1"), 1);
+	said("contradict each other");
+	assert_int_equal(LOGS_RUN("backup", logs_paths[2], "-o", other), 0);
+	assert_int_equal(LOGS_RUN("restore", "--check", file, other), 0);
+}
+
 static void a_log_that_is_only_a_snapshot_is_sound(void **state)
 {
 	(void)state;
@@ -907,6 +929,7 @@ int main(void)
 		TEST(a_lost_beginning_comes_from_another_survivor),
 		TEST(a_lost_beginning_comes_from_the_survivor_with_most),
 		TEST(of_several_backups_the_longest_log_is_taken),
+		TEST(backups_that_contradict_each_other_are_refused),
 		TEST(a_log_that_is_only_a_snapshot_is_sound),
 		TEST(a_log_of_which_nothing_is_left_is_told),
 		TEST(members_can_be_decreed),

@@ -88,10 +88,43 @@ static void a_snapshot_knows_the_members_and_their_rules(void **state)
 	}
 }
 
+/** True if a log that begins after entry 100, at the time 500, contradicts this end of a backup. */
+static bool is_contradicted(struct store_prefix last, uint64_t time_ns)
+{
+	const struct store_backup_end end = {
+		.last = last, .time_ns = time_ns, .settled = last.index};
+	const uint8_t *bytes = sample.bytes + (size_t)2 * STORE_BACKUP_BLOCK_BYTES;
+	struct archive_buffer claims = {0};
+	struct store_backup_item item;
+	bool is_found;
+
+	leave_snapshot(0);
+	assert_int_equal(store_backup_decode(bytes, &item), QR_OK);
+	assert_int_equal(item.kind, STORE_BACKUP_SNAPSHOT);
+	item.snapshot.time_ns = 500;
+	tool_claims_add(&claims, 1, &end);
+	is_found = tool_claims_check(&claims, &sample.group, &item, bytes) != NULL;
+	archive_buffer_fini(&claims);
+	return is_found;
+}
+
+static void a_snapshot_contradicts_entries_before_it(void **state)
+{
+	(void)state;
+	assert_false(is_contradicted((struct store_prefix){100, 3, .chain = 0x1234}, 500));
+	assert_true(is_contradicted((struct store_prefix){100, 3, .chain = 0x4321}, 500));
+	assert_false(is_contradicted((struct store_prefix){1, .term = 2}, 400));
+	assert_false(is_contradicted((struct store_prefix){50, .term = 3}, 500));
+	assert_true(is_contradicted((struct store_prefix){50, .term = 2}, 400));
+	assert_true(is_contradicted((struct store_prefix){50, .term = 3}, 501));
+	assert_false(is_contradicted((struct store_prefix){101, .term = 9}, 900));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_snapshot_knows_a_session),
+		cmocka_unit_test(a_snapshot_contradicts_entries_before_it),
 		cmocka_unit_test(a_snapshot_knows_the_members_and_their_rules),
 	};
 
