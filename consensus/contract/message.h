@@ -36,6 +36,15 @@ enum qr_message_kind {
 };
 #define QR_MESSAGE_MAX QR_MESSAGE_ADOPT
 
+/** The `hint_index` of a RECALL or its reply in term 0: see raft/found.c. */
+enum qr_stage { QR_STAGE_NONE, QR_STAGE_NEW, QR_STAGE_READY };
+
+/** What a node knows about a log from outside the log's replicas. */
+struct qr_past {
+	qr_nodes holders; /* the log's hosts, if a command has chosen them; otherwise none */
+	bool has_begun;	  /* the log has had a leader */
+};
+
 /*
  * One flat message for every kind; fields that a kind does not use are 0.
  *
@@ -57,6 +66,8 @@ enum qr_message_kind {
  *   RECALL            -                          round: a nonce that the reply repeats
  *   RECALL_REPLY      the last entry             round
  *     from an empty replica                      hint_index: stage; hint_term: vouched (found.c)
+ *     of term 0, also RECALL                     commit, transfer: struct qr_past (found.c);
+ *                                                reject: the sender cannot answer yet
  *     from a replica in doubt                    reject, also in its RECALL (doubt.c)
  *     to a replica in doubt                      commit: the last term that the sender has led;
  *                                                last, next_term: its voters and outgoing voters;

@@ -37,8 +37,11 @@ struct qr_replica_parameters {
 	/* The nodes that an empty replica asks whether it has lost data, before it takes part.
 	 * None: the replica is known to be new. */
 	qr_nodes witnesses;
-	bool vouched; /* an operator says that the cluster is new */
-	bool lazy;    /* entries are acknowledged before they are durable; votes never are */
+	qr_nodes bystanders; /* It also asks these nodes, which may know that the log has moved, */
+	qr_ns bystander_ns;  /* and waits this long for them. */
+	struct qr_past past; /* what its own node knows */
+	bool vouched;	     /* an operator says that the cluster is new */
+	bool lazy;	     /* entries are acknowledged before they are durable; votes never are */
 };
 
 /** What recovery found in the log and the slots. */

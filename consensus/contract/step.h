@@ -24,8 +24,8 @@ enum qr_event_kind {
 	QR_EVENT_STORAGE_FAILED, /* the store is poisoned: step down, never ack again */
 	QR_EVENT_PEER_GONE,	 /* the process of `peer` seems to have ended; may be false */
 	/*
-	 * Leader or empty replica: follow, and start no election before `until_ns`, or until a
-	 * leader truncates this log. That lets another replica win, even with a shorter log.
+	 * Leader: step down, and start no election before `until_ns`, or until another leader
+	 * truncates this log. That lets a replica with a shorter log win.
 	 */
 	QR_EVENT_ABSTAIN,
 	/*

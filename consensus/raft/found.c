@@ -21,6 +21,10 @@
  * be installed must not keep a cluster from starting. Where nobody else is a founder they are all
  * that can be asked, and so they must answer.
  *
+ * Commands move a log, and an empty node knows only its file. So it asks all other nodes too
+ * (`bystanders`), and every answer says what its sender's node knows (struct qr_past). The hosts
+ * that a command has chosen must all answer. A log that is known to have begun counts like a term.
+ *
  * An operator can vouch that the cluster is new. Then a quorum of founders is enough; one that
  * comes later finds it at work, and is filled like one that has lost its disk.
  *
@@ -34,8 +38,6 @@
  */
 #define PATIENCE_NS ((qr_ns)30 * 1000000000u)
 
-enum stage { STAGE_NONE, STAGE_NEW, STAGE_READY };
-
 static bool is_ready(const struct raft_group *group)
 {
 	return group->state.vote == group->parameters.self;
@@ -48,10 +50,20 @@ static qr_nodes founders(const struct raft_group *group)
 	return others != 0 ? others : group->parameters.witnesses;
 }
 
+static qr_nodes asked_nodes(const struct raft_group *group)
+{
+	return group->parameters.witnesses | group->parameters.bystanders | group->holders;
+}
+
 void raft_found_init(struct raft_group *group)
 {
-	group->founding =
-		group->parameters.witnesses != 0 && group->state.term == 0 && !group->state.amnesia;
+	const struct qr_past *past = &group->parameters.past;
+	bool asks = asked_nodes(group) != 0;
+
+	if (asks)
+		group->holders = past->holders & ~qr_nodes_of(group->parameters.self);
+	asks |= past->has_begun && !qr_configuration_is_waiting(&group->configuration);
+	group->founding = asks && group->state.term == 0 && !group->state.amnesia;
 	group->vouched = group->parameters.vouched;
 	group->founding_since_ns = group->now_ns;
 	QR_ASSERT(!group->founding || group->last == 0);
@@ -63,9 +75,9 @@ qr_nodes raft_found_awaits(const struct raft_group *group)
 
 	if (!group->founding || qr_configuration_is_waiting(&group->configuration))
 		return 0;
-	if ((founders(group) & ~heard) != 0)
-		return founders(group) & ~heard;
-	return group->parameters.witnesses & ~heard;
+	if (((founders(group) | group->holders) & ~heard) != 0)
+		return (founders(group) | group->holders) & ~heard;
+	return asked_nodes(group) & ~heard;
 }
 
 /* What the messages of recall.c say of their sender's stage. */
@@ -76,8 +88,8 @@ void raft_found_tell(const struct raft_group *group, struct qr_message *message)
 	/* On standby it founds nothing, so nobody has to wait for it. */
 	message->hint_index = group->is_new || is_ready(group) ||
 					      qr_configuration_is_waiting(&group->configuration)
-				      ? STAGE_READY
-				      : STAGE_NEW;
+				      ? QR_STAGE_READY
+				      : QR_STAGE_NEW;
 	message->hint_term = group->vouched;
 }
 
@@ -85,7 +97,8 @@ void raft_found_tell(const struct raft_group *group, struct qr_message *message)
 static void end(struct raft_group *group, bool lost, struct qr_effects *effects)
 {
 	group->founding = false;
-	group->is_new = !lost && !qr_configuration_is_waiting(&group->configuration) &&
+	group->is_new = !lost && group->parameters.witnesses != 0 &&
+			!qr_configuration_is_waiting(&group->configuration) &&
 			(group->vouched ||
 			 (group->settled == 0 && (founders(group) & ~group->recalled) == 0));
 	group->recalled = 0;
@@ -99,14 +112,20 @@ static void end(struct raft_group *group, bool lost, struct qr_effects *effects)
 /* Whether those who have answered are enough. */
 static bool suffices(const struct raft_group *group, qr_nodes answered)
 {
+	qr_ns waited_ns = group->now_ns - group->founding_since_ns;
+
+	if ((group->holders & ~answered) != 0)
+		return false;
 	if (group->vouched &&
 	    qr_configuration_has_quorum(&group->configuration,
 					answered | qr_nodes_of(group->parameters.self)))
 		return true;
 	if ((founders(group) & ~answered) != 0)
 		return false;
-	return (group->parameters.witnesses & ~answered) == 0 ||
-	       group->now_ns - group->founding_since_ns >= PATIENCE_NS;
+	if ((group->parameters.bystanders & ~answered) != 0 &&
+	    waited_ns < group->parameters.bystander_ns)
+		return false;
+	return (group->parameters.witnesses & ~answered) == 0 || waited_ns >= PATIENCE_NS;
 }
 
 static void advance(struct raft_group *group, struct qr_effects *effects)
@@ -125,7 +144,7 @@ static void advance(struct raft_group *group, struct qr_effects *effects)
 /* Ask who is not known to be ready. */
 void raft_found_tick(struct raft_group *group, struct qr_effects *effects)
 {
-	qr_nodes asked = group->parameters.witnesses & ~group->readied;
+	qr_nodes asked = asked_nodes(group) & ~group->readied;
 
 	QR_ASSERT(group->founding && group->role == QR_ROLE_FOLLOWER);
 	if (group->now_ns < group->recall_at_ns)
@@ -135,6 +154,10 @@ void raft_found_tick(struct raft_group *group, struct qr_effects *effects)
 	group->recall_at_ns = group->now_ns + group->parameters.heartbeat_interval_ns;
 	if (qr_configuration_is_waiting(&group->configuration))
 		return;
+	if (group->parameters.past.has_begun) {
+		end(group, !is_ready(group), effects);
+		return;
+	}
 	while (asked != 0) {
 		struct qr_message *question =
 			raft_send(group, effects, QR_MESSAGE_RECALL, qr_nodes_take(&asked));
@@ -149,18 +172,21 @@ void raft_found_tick(struct raft_group *group, struct qr_effects *effects)
 static void hear(struct raft_group *group, const struct qr_message *message,
 		 struct qr_effects *effects)
 {
-	qr_nodes from = qr_nodes_of(message->from) & group->parameters.witnesses;
+	qr_nodes from = qr_nodes_of(message->from) & asked_nodes(group);
 
 	if (qr_configuration_is_waiting(&group->configuration))
 		return;
-	if (message->term > 0) {
+	if (message->term > 0 || message->transfer) {
 		end(group, !is_ready(group), effects);
 		return;
 	}
+	group->holders |= message->commit & ~(qr_nodes_of(group->parameters.self) | 1);
+	if (message->reject)
+		return;
 	group->recalled |= from;
-	if (message->hint_index != STAGE_NEW)
+	if (message->hint_index != QR_STAGE_NEW)
 		group->readied |= from;
-	if (message->hint_index == STAGE_NONE)
+	if (message->hint_index == QR_STAGE_NONE)
 		group->settled |= from;
 	group->vouched = group->vouched || message->hint_term != 0;
 	advance(group, effects);

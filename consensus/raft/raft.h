@@ -121,6 +121,7 @@ struct raft_group {
 	bool founding;
 	bool vouched;
 	qr_ns founding_since_ns;
+	qr_nodes holders; /* that any node has named; all of them must answer */
 	qr_nodes readied; /* who is ready */
 	qr_nodes settled; /* has nothing of this group and does not ask: only the group is new */
 	bool is_new;	  /* so were all founders, and all that they have */

@@ -33,12 +33,10 @@ bool raft_vote_may_stand(const struct raft_group *group)
 
 void raft_vote_abstain(struct raft_group *group, qr_ns until_ns, struct qr_effects *effects)
 {
-	/* Besides a leader, only an empty replica abstains: it must not found its log again. */
-	if (group->role != QR_ROLE_LEADER && group->last != 0)
+	if (group->role != QR_ROLE_LEADER)
 		return;
 	group->abstains_until_ns = until_ns;
-	if (group->role != QR_ROLE_FOLLOWER)
-		raft_role_follow(group, effects, group->state.term, 0);
+	raft_role_follow(group, effects, group->state.term, 0);
 }
 
 static struct qr_message *ask(const struct raft_group *group, enum qr_message_kind kind,

@@ -239,6 +239,20 @@ static uint64_t digest_of(const struct dp_host_roster *roster,
 	return has_policies ? digest << 2 | 2 : digest | 1;
 }
 
+/** Only a leader can remove a founder, and only a control log gives a layout its version. */
+static struct qr_past past_of(const struct dp_host *host, const struct store_roster_log *log)
+{
+	struct qr_past past = {0};
+
+	if (log->group == 0) {
+		past.has_begun = store_roster_version(&host->roster->saved) != 0 ||
+				 (host->published->history.flags & QR_HISTORY_GOVERNED) != 0;
+	} else if (is_seed(log->group) && dp_roster_is_changed(host->roster, log->group)) {
+		past = (struct qr_past){log->hosts, (log->founders & ~log->hosts) != 0};
+	}
+	return past;
+}
+
 /** The next roster, in the memory of the one before the one in force. */
 static const struct dp_roster *make_roster(struct dp_host *host)
 {
@@ -251,7 +265,8 @@ static const struct dp_roster *make_roster(struct dp_host *host)
 		const struct store_roster_log *log = &roster->known[k];
 		const struct dp_replica *replica = dp_replica_find(roster, log->group);
 
-		partitions[k] = (struct dp_partition){.config = config_of(host, log, &order)};
+		partitions[k] = (struct dp_partition){.config = config_of(host, log, &order),
+						      .past = past_of(host, log)};
 		if (replica == NULL || replica->closing)
 			continue;
 		partitions[k].here = true;

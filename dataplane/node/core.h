@@ -46,6 +46,7 @@ struct dp_partition {
 	bool here;		      /* this node hosts it; its folder is there */
 	struct store_extent segments; /* that it had when it came to be here */
 	bool doubted;		      /* there is nothing, and that may be a loss: founding.c */
+	struct qr_past past;	      /* of a configured log: founding.c */
 	const void *files;	      /* the poll loop's own */
 };
 

@@ -196,6 +196,22 @@ const struct dp_partition *dp_roster_partition(const struct dp_roster *roster, q
 	return &roster->partitions[at];
 }
 
+/** A log's only replica was lost. But the log has other hosts now, so they can fill it. */
+static void retry_lost_replica(struct dp_core *core, struct dp_group *group,
+			       const struct dp_group_config *next)
+{
+	struct store_log_parameters parameters;
+
+	if (group->phase != DP_PHASE_DAMAGED || !group->doubted ||
+	    store_log_last(group->log) != 0 || group->inflight != 0 ||
+	    group->config.replicas != qr_nodes_of(core->config.node) ||
+	    next->replicas == group->config.replicas)
+		return;
+	parameters = dp_core_log_parameters(&core->config, next);
+	store_log_assign(group->log, &parameters);
+	dp_group_restart(core, group);
+}
+
 /** Update what may change while a group is hosted: its possible replicas, and its settings. */
 static void change_group(struct dp_core *core, struct dp_group *group,
 			 const struct dp_partition *partition)
@@ -206,6 +222,7 @@ static void change_group(struct dp_core *core, struct dp_group *group,
 		dp_rest_wake(core, group);
 		group->leader.expiry.next_ns = 0;
 	}
+	retry_lost_replica(core, group, &partition->config);
 	group->config.replicas = partition->config.replicas;
 	group->config.settings = partition->config.settings;
 	group->config.revision = partition->config.revision;

@@ -97,18 +97,21 @@ static void receive_from_peer(struct dp_core *core, struct dp_peer *peer,
 			      const struct wire_message *message)
 {
 	struct dp_group *group = dp_core_find_group(core, message->group);
+	bool is_host = group != NULL && qr_nodes_has(group->config.replicas, peer->config.node);
 	enum qr_error error = QR_MALFORMED;
 
 	if (message->type == WIRE_PROBE) {
 		dp_paths_take_probe(core, peer->config.node, message);
 		return;
 	}
+	if (!is_host && dp_founding_answer(core, peer, message))
+		return;
 	if (group == NULL || !accepts_message(group, message->type)) {
 		dp_core_drop(core, WIRE_DROP_UNKNOWN_GROUP);
 		return;
 	}
 	/* Accept non-members: a leader may have added this replica, or have removed itself. */
-	if (!qr_nodes_has(group->config.replicas, peer->config.node)) {
+	if (!is_host && !dp_founding_is_answer(group, message)) {
 		dp_core_drop(core, WIRE_DROP_NOT_PEER);
 		return;
 	}

@@ -325,6 +325,39 @@ static void a_log_in_memory_loses_entries_and_no_votes(void **state)
 	cluster_destroy(cluster);
 }
 
+/* Node 4 stands for a host that a command has added. No patience ends the wait for it. */
+static void a_chosen_host_must_answer(void **state)
+{
+	struct cluster *cluster = cluster_create_with_others(3, 1, 12);
+
+	(void)state;
+	cluster->parameters.past.holders = qr_nodes_of(4);
+	cluster_found(cluster);
+	stop(cluster, 4);
+	for (unsigned second = 0; second < 60; second++)
+		cluster_live_for(cluster, QR_SECOND);
+	assert_int_equal(cluster_leader(cluster), 0);
+	assert_int_equal(raft_found_awaits(cluster_group(cluster, 1)), qr_nodes_of(4));
+	cluster_restart(cluster, 4);
+	cluster_live_for(cluster, LONG_NS);
+	assert_int_not_equal(cluster_leader(cluster), 0);
+	end(cluster);
+}
+
+static void a_log_that_has_begun_is_not_founded_again(void **state)
+{
+	struct cluster *cluster = cluster_create(3, 13);
+
+	(void)state;
+	cluster->parameters.past.has_begun = true;
+	cluster_found(cluster);
+	cluster_live_for(cluster, LONG_NS);
+	assert_int_equal(cluster_leader(cluster), 0);
+	for (qr_node node = 1; node <= 3; node++)
+		assert_true(cluster_group(cluster, node)->state.amnesia);
+	end(cluster);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -338,6 +371,8 @@ int main(void)
 		cmocka_unit_test(a_removed_voter_does_not_tell_it_that_it_is_new),
 		cmocka_unit_test(an_older_copy_of_the_disk_is_noticed),
 		cmocka_unit_test(a_log_that_has_moved_is_not_founded_again),
+		cmocka_unit_test(a_chosen_host_must_answer),
+		cmocka_unit_test(a_log_that_has_begun_is_not_founded_again),
 		cmocka_unit_test(one_that_need_not_ask_waits_for_those_that_do),
 		cmocka_unit_test(a_log_in_memory_loses_entries_and_no_votes),
 	};

@@ -14,6 +14,7 @@ import tap
 from cluster import wait_for, wait_for_data
 from controld import Daemons
 from dynamic import ask
+from founders import begin_control_log
 from keys import serves_strangers
 from tap import check, equal
 
@@ -90,6 +91,8 @@ def control_log_as(nodes, daemons, directory):
     if directory:
         os.rename(directory, nodes.data(4))
     nodes.start(4)
+    if not directory:
+        begin_control_log(nodes)
     nodes.leader("_control")
     daemons.start()
 
@@ -248,7 +251,7 @@ def a_disk_is_not_mounted():
 
 def peers_do_not_hide_an_empty_disk():
     """A changed log of the configuration does not begin anew on an empty disk when the peers tell of the change"""
-    with cluster(control="1,2,3", logs=("solo:replicas=3",)) as (nodes, daemons):
+    with cluster(control="1,2", logs=("solo:replicas=3", "shared:replicas=1-3")) as (nodes, daemons):
         nodes.quorate("append", "solo", input=LINES)
         nodes.quorate("log", "alter", "solo", "--retention-age", "7d")
         daemons.stop(3)

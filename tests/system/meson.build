@@ -210,6 +210,7 @@ cluster_tests = {
   'provider_habits': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'recover': {'timeout': 420, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'recover_control': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'founders': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'recover_layout': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'read_memory': {'timeout': 600, 'tools': ['kafka'], 'needs': [records_driver_exe, quorate_kafka_exe, quorate_controld_exe, quorate_log_exe]},
   'records': {'timeout': 300, 'needs': [records_driver_exe, keyed_exe, quorate_controld_exe]},
@@ -287,7 +288,7 @@ gate_tests = [
   'compaction_limits', 'counts', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
   'partition', 'pause', 'recover', 'recover_control', 'recover_layout', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
-  'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections', 'revisions',
+  'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections', 'revisions', 'founders',
 ]
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.

@@ -12,6 +12,7 @@ import signal
 import services
 import tap
 from cluster import wait_for, wait_for_data
+from founders import begin_control_log
 from segments import wait_settled
 from services import lookup, register
 from tap import check, equal
@@ -289,6 +290,9 @@ def it_moves_and_is_taken_back():
             shutil.rmtree(directory(daemons, node))
         nodes.kill_all()
         shutil.rmtree(nodes.data(1))
+        nodes.start()
+        begin_control_log(nodes)
+        nodes.stop()
         daemons.start()  # before the nodes, so their first pictures show no log
         nodes.start(2)
         nodes.start(1)

@@ -359,8 +359,7 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 
 	if (awaited == 0)
 		return false;
-	CTL_FOR_REPLICAS (replica, cluster, partition->group)
-		awaited &= ~qr_nodes_of(replica->node);
+	awaited &= ~ctl_cluster_answering(cluster);
 	if (awaited == 0) {
 		ctl_findings_add(findings,
 				 "%s/%u is new: its nodes are finding each other; try again",
@@ -385,6 +384,22 @@ static void report_lone_loss(const struct wire_partition *partition, qr_node nod
 			 "%s/%u has no leader: node %u, its only voter, may have lost "
 			 "acknowledged records: see 'A journal is damaged' in " RECOVERY_PAGE,
 			 partition->name, partition->partition, node);
+}
+
+/** True if a voter of the control log has lost it, no voter is away, and no replica has an entry. */
+static bool is_control_log_lost(const struct ctl_cluster *cluster)
+{
+	const struct qr_configuration *members = ctl_cluster_members(cluster, 0);
+	qr_nodes away = ~ctl_cluster_answering(cluster);
+	bool has_lost = false;
+
+	CTL_FOR_REPLICAS (replica, cluster, 0) {
+		if (replica->group.last != 0 || replica->group.condition == QR_BUSY)
+			return false;
+		has_lost |= replica->group.role == WIRE_ROLE_NON_VOTER &&
+			    replica->group.condition == QR_OK;
+	}
+	return has_lost && members != NULL && (members->voters & away) == 0;
 }
 
 /* A node cannot open it: find_conditions() says why. */
@@ -422,6 +437,20 @@ static void report_quorum(const struct wire_partition *partition,
 			 needed == 1 ? "is" : "are", next_step);
 }
 
+static bool find_lost_control_log(const struct ctl_cluster *cluster,
+				  const struct wire_partition *partition,
+				  struct ctl_findings *findings)
+{
+	if (partition->group != 0 || !is_control_log_lost(cluster))
+		return false;
+	ctl_findings_add(
+		findings,
+		"THE CONTROL LOG IS LOST: the cluster has had one, but no node that answers "
+		"has it. Mount a disk or start a node that has it, or else stop all nodes, "
+		"and run 'quorate recover --control-log' on every machine: see " RECOVERY_PAGE);
+	return true;
+}
+
 /* Groups that somebody hosts or the logs name, each once, in order. */
 static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
@@ -439,6 +468,7 @@ static void find_leaderless(const struct ctl_cluster *cluster, struct ctl_findin
 		bool keeps = false;
 
 		if (ctl_cluster_leader(cluster, partition->group) != NULL ||
+		    find_lost_control_log(cluster, partition, findings) ||
 		    find_lone_founder(cluster, partition, findings) ||
 		    find_founding(cluster, partition, findings) ||
 		    ctl_waiting_find_loss(cluster, partition, findings))
@@ -678,6 +708,7 @@ static void find_non_voters(const struct ctl_cluster *cluster, struct ctl_findin
 		/* Who was removed and hosts it again belongs to nobody yet: nothing is wrong. */
 		if (replica->group.role == WIRE_ROLE_NON_VOTER &&
 		    !needs_no_vote(cluster, replica) &&
+		    (replica->group.group != 0 || !is_control_log_lost(cluster)) &&
 		    !qr_configuration_is_waiting(&replica->group.configuration))
 			find_non_voter(cluster, replica, findings);
 	}

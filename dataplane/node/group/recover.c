@@ -114,11 +114,6 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 		.heartbeat_interval_ns = config->heartbeat_interval_ns,
 		.priority = group->config.priority,
 		.order = group->config.order,
-		.witnesses =
-			config->unproven && (core->published == NULL || !core->published->proven)
-				? group->config.replicas & ~qr_nodes_of(config->node)
-				: 0,
-		.vouched = config->vouched,
 		.lazy = group->config.settings.durability == WIRE_DURABLE_MEMORY,
 	};
 	qr_index last = store_log_last(group->log);
@@ -132,6 +127,7 @@ static void start_running(struct dp_core *core, struct dp_group *group)
 		.commit = known_commit < last ? known_commit : last,
 	};
 
+	dp_founding_prepare(core, group, &parameters);
 	qr_replica_start(group->replica, &parameters, &recovered, group->partition->terms,
 			 core->now_ns);
 	group->phase = DP_PHASE_RUNNING;

@@ -105,10 +105,8 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 	event.store_is_crowded = store_is_crowded(core, group);
 	event.store_hangs &= !event.store_is_crowded;
 	if (qr_replica_next_deadline(group->replica) <= core->now_ns &&
-	    (dp_group_is_leader(group) || dp_pace_admit(core, group))) {
-		dp_founding_abstain(core, group);
+	    (dp_group_is_leader(group) || dp_pace_admit(core, group)))
 		dp_group_step(core, group, &event);
-	}
 	dp_room_tick(core, group);
 	dp_give_up_tick(core, group);
 }

@@ -68,8 +68,16 @@ void dp_forget_heard(struct dp_core *core, struct dp_group *group,
 
 /** Hold back or release empty groups when the published enum dp_doubt changes. */
 void dp_founding_turn(struct dp_core *core);
-/** Before a tick: keep a replica that began empty in a restored history from standing. */
-void dp_founding_abstain(struct dp_core *core, struct dp_group *group);
+/** Set whom the group's replica asks if it is empty, and what the node knows of the log. */
+void dp_founding_prepare(const struct dp_core *core, const struct dp_group *group,
+			 struct qr_replica_parameters *parameters);
+/** Add what the roster knows of the log to an outgoing message of term 0. */
+void dp_founding_tell(const struct dp_core *core, qr_group group, struct qr_message *message);
+/** Answer an empty replica that shares no group with this core. Returns false for other messages. */
+bool dp_founding_answer(struct dp_core *core, struct dp_peer *peer,
+			const struct wire_message *message);
+/** True for a reply to the group's question whether it is new, which any node may send. */
+bool dp_founding_is_answer(const struct dp_group *group, const struct wire_message *message);
 /** True if the group must wait until it is known whether the directory has lost data. */
 bool dp_founding_waits(const struct dp_core *core, const struct dp_group *group);
 

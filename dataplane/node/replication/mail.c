@@ -12,6 +12,7 @@
  */
 #include "consensus/wire/rows.h"
 #include "dataplane/node/edge/send.h"
+#include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
 #define MESSAGE_ROOM 160 /* a RAFT message and its header fit */
@@ -70,6 +71,7 @@ static void enqueue(struct dp_core *core, const struct dp_group *group,
 				      ? group->may_rest
 				      : message->kind == QR_MESSAGE_HEARTBEAT_REPLY && group->rests;
 	dp_revision_announce(group, &mail->message);
+	dp_founding_tell(core, group->config.group, &mail->message);
 	if (message->kind == QR_MESSAGE_HEARTBEAT) /* for repair/forget.c */
 		mail->message.index = group->delays.election_ns;
 	if (message->kind == QR_MESSAGE_APPEND_REPLY)
