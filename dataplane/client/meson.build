@@ -118,6 +118,7 @@ import('pkgconfig').generate(libquorate,
   name: 'quorate',
   description: 'client of the Quorate replicated log',
 )
+configure_file(input: 'quorate.pc.in', output: 'quorate.pc', configuration: {'version': meson.project_version(), 'source': meson.current_source_dir()})
 
 if meson.is_subproject()
   # Copies, so that the other project sees the public headers and not their neighbours.

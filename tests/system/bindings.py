@@ -43,7 +43,7 @@ KILLS = int(os.environ.get("QUORATE_TEST_KILLS", "24"))
 CLEANUP = contextlib.ExitStack()
 INTERNAL = {"OK", "NOT_LEADER", "AGAIN", "GAP", "NO_DIRECT_IO", "PORT_TAKEN", "INTERRUPTED"}
 
-os.environ.update(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0", LD_LIBRARY_PATH=LIBRARY, PYTHONPATH=PYTHON, PKG_CONFIG_PATH=f"{tap.BUILD}/meson-uninstalled",
+os.environ.update(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0", LD_LIBRARY_PATH=LIBRARY, PYTHONPATH=PYTHON, PKG_CONFIG_PATH=LIBRARY,
                   GOFLAGS="-mod=mod -buildvcs=false", GOPROXY="off", GOCACHE=f"{WORK}/cache", GOPATH=f"{WORK}/path", CGO_ENABLED="1")
 sys.path.insert(0, PYTHON)
 
@@ -192,14 +192,13 @@ def commands(word):
 
 def pip_installs(nodes):
   """pip installs the package from a git URL as the manual says, and a missing libquorate is explained"""
-  if "No module" in run(DEBIAN_PYTHON, "-c", "import pip, setuptools, wheel", must=False):
-    raise Skip("pip, setuptools or wheel is not installed")
-  venv, url = os.path.join(WORK, "venv"), repository()
-  # Debian's pip and setuptools serve the new environment, so that nothing is downloaded.
-  run(DEBIAN_PYTHON, "-m", "venv", "--clear", "--without-pip", "--system-site-packages", venv)
+  venv = os.path.join(WORK, "venv")
+  run(sys.executable, "-m", "venv", "--clear", venv)
   python = functools.partial(run, f"{venv}/bin/python", PYTHONPATH="")
-  offline_pip = 'pip() { "$0/bin/python" -m pip "$@" --no-index --no-build-isolation --no-cache-dir; }'
-  run("sh", "-ec", offline_pip + commands("pip install"), venv, URL=url, PYTHONPATH="")
+  said = run("sh", "-ec", commands("pip install"), must=False, URL=repository(), PYTHONPATH="", PATH=f"{venv}/bin:{os.environ['PATH']}", PIP_RETRIES="1")
+  if "No matching distribution found for setuptools" in said:
+    raise Skip("pip cannot download setuptools")
+  check("Successfully installed quorate" in said, said)
   program = "import quorate.aio, sys; quorate.Client(*sys.argv[1:]).close(); print(quorate.__file__)"
   check(python("-c", program, nodes.endpoints(), nodes.name).startswith(venv), "the package is not the installed one")
   said = python("-c", program, nodes.endpoints(), nodes.name, must=False, QUORATE_LIBRARY="libabsent.so.0")

@@ -11,13 +11,14 @@ from cluster import mortal
 
 # Go's cache does not notice a changed header, but it notices a changed flag.
 HEADERS = zlib.crc32(b"".join(pathlib.Path(path).read_bytes() for path in sorted(glob.glob(f"{tap.SOURCE}/dataplane/client/quorate*.h"))))
-os.environ.update(LD_LIBRARY_PATH=f"{tap.BUILD}/dataplane/client", PKG_CONFIG_PATH=f"{tap.BUILD}/meson-uninstalled")
+LIBRARY = f"{tap.BUILD}/dataplane/client"
+os.environ["LD_LIBRARY_PATH"] = LIBRARY
 
 
 def go(folder, *arguments):
   tap.need("go")
   return subprocess.run(mortal(["go", *arguments]), cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900,
-                        env={**os.environ, "CGO_ENABLED": "1", "CGO_CFLAGS": f"-O1 -DHEADERS={HEADERS}"})
+                        env={**os.environ, "CGO_ENABLED": "1", "CGO_CFLAGS": f"-O1 -DHEADERS={HEADERS}", "PKG_CONFIG_PATH": LIBRARY})
 
 
 def download(folder):

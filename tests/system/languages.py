@@ -31,7 +31,7 @@ PYTHON = os.path.join(tap.SOURCE, "dataplane/client/python")
 LONG = 60_000_000  # a WAIT that does not end
 SEED = int(os.environ.get("QUORATE_TEST_SEED", "1"))
 
-os.environ.update(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0", LD_LIBRARY_PATH=LIBRARY, PYTHONPATH=PYTHON, PKG_CONFIG_PATH=f"{tap.BUILD}/meson-uninstalled")
+os.environ.update(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0", LD_LIBRARY_PATH=LIBRARY, PYTHONPATH=PYTHON)
 sys.path.insert(0, PYTHON)
 
 from quorate import Client, Code  # noqa: E402
