@@ -97,7 +97,6 @@ func (c *Client) Close(ctx context.Context) (err error) {
 		steps = append(steps, m.Close)
 	}
 	for t := range c.transactors {
-		t := t
 		steps = append(steps, func(ctx context.Context) error { t.Close(ctx); return nil })
 	}
 	for p := range c.producers {
@@ -108,7 +107,6 @@ func (c *Client) Close(ctx context.Context) (err error) {
 		steps = append(steps, r.Leave)
 	}
 	for e := range c.elections {
-		e := e
 		steps = append(steps, func(context.Context) error { e.Close(); return nil })
 	}
 	c.lock.Unlock()

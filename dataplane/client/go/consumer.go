@@ -6,6 +6,8 @@ import "C"
 import (
 	"context"
 	"io"
+	"iter"
+	"slices"
 )
 
 // Consumer reads a log, each partition in order. Goroutines that share it get different records.
@@ -72,6 +74,20 @@ func (r *Consumer) Next(ctx context.Context) (Record, error) {
 	return one[0], err
 }
 
+// Records yields what Next returns, up to the end or the first error, which is never io.EOF. It takes
+// one record at a time, so a loop that stops early loses none, and a member marks a record only when
+// the loop continues.
+func (r *Consumer) Records(ctx context.Context) iter.Seq2[Record, error] {
+	return func(yield func(Record, error) bool) {
+		for {
+			record, err := r.Next(ctx)
+			if err == io.EOF || !yield(record, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
 // Read waits for one record, and adds those that have arrived with it, as far as they fit. It
 // returns their number, or 0 and an error: io.EOF at the end.
 func (r *Consumer) Read(ctx context.Context, records []Record) (int, error) {
@@ -86,10 +102,7 @@ func (r *Consumer) Read(ctx context.Context, records []Record) (int, error) {
 
 // fetch calls each, unless it is nil, under the client's lock with every record or notice.
 func (r *Consumer) fetch(ctx context.Context, records []Record, each func(*C.struct_quorate_record)) (int, error) {
-	if len(records) > len(r.fetched) {
-		records = records[:len(r.fetched)]
-	}
-	fetched := r.fetched[:len(records):len(records)] // cgo checks pointers up to the capacity
+	fetched := slices.Clip(r.fetched[:min(len(records), len(r.fetched))]) // cgo checks pointers up to the capacity
 	var count C.size_t
 	err := r.client.call(ctx, &r.closed, func() C.int {
 		code := C.quorate_consumer_fetch(r.handle, &fetched[0], C.size_t(len(fetched)), 0, &count)

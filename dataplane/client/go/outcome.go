@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"runtime/cgo"
+	"slices"
 	"time"
 	"unsafe"
 )
@@ -110,7 +111,7 @@ func aside[T any](ctx context.Context, c *Client, call func(*C.struct_quorate_cl
 		return none, err
 	}
 	// Without its name, a new search might find another cluster.
-	other, err := open(ctx, append(append([]Option{}, c.options...), Set("cluster", c.cluster)))
+	other, err := open(ctx, append(slices.Clip(c.options), Set("cluster", c.cluster)))
 	if err != nil {
 		return none, err
 	}

@@ -178,7 +178,7 @@ func (d *database) end(result error) error {
 // then gone.
 func (d *database) finish(ctx context.Context, commits bool) (err error) {
 	verb := map[bool]string{true: "COMMIT", false: "ROLLBACK"}[commits]
-	for try := 0; try < finishTries; try++ {
+	for range finishTries {
 		if err = d.runAsOwner(ctx, verb+" PREPARED '"+d.prefix+d.id+"'"); err == nil {
 			return nil
 		}

@@ -18,6 +18,8 @@ import "C"
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"unsafe"
 )
@@ -79,7 +81,7 @@ func (c *Client) Producer(ctx context.Context, log string, options ...Option) (*
 	p := &Producer{client: c, log: log, pending: map[C.uint64_t]*Delivery{}}
 	p.results = make([]C.struct_quorate_result, 1024)
 	p.results[0].size = C.sizeof_struct_quorate_result
-	options = append(options[:len(options):len(options)], Set("results", "all"))
+	options = append(slices.Clip(options), Set("results", "all"))
 	err := c.callWithSettings(ctx, &c.closing, log, options, func(log *C.char, settings **C.char) C.int {
 		var handle *C.struct_quorate_writer
 		code := C.quorate_writer_open(c.handle, log, settings, &handle)
@@ -142,9 +144,7 @@ func (p *Producer) Append(ctx context.Context, record Record) (Stored, error) {
 func (p *Producer) Flush(ctx context.Context) error {
 	var earlier []*Delivery // quorate_writer_flush never finishes while other goroutines send
 	err := p.client.call(ctx, &p.closed, func() C.int {
-		for _, delivery := range p.pending {
-			earlier = append(earlier, delivery)
-		}
+		earlier = slices.Collect(maps.Values(p.pending))
 		return C.QUORATE_OK
 	})
 	if err != nil {

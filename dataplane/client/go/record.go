@@ -31,13 +31,7 @@ type Record struct {
 
 // address is nil only for a nil slice.
 func address(data []byte) *C.uint8_t {
-	if len(data) != 0 {
-		return (*C.uint8_t)(&data[0])
-	}
-	if data != nil {
-		return new(C.uint8_t)
-	}
-	return nil
+	return (*C.uint8_t)(unsafe.SliceData(data))
 }
 
 // copyHeaders puts the array and its texts into one block of C memory, which the caller frees.

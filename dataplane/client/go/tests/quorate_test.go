@@ -399,6 +399,35 @@ func TestMemberCommitsOnlyProcessedRecords(t *testing.T) {
 	is(t, second(client.Consumer(ctx, "demo", quorate.Group("g"), quorate.Last(1))), quorate.ErrConfig)
 }
 
+func TestALoopOverRecordsLosesNone(t *testing.T) {
+	client := connect(t)
+	group := []quorate.Option{quorate.Group("go-loop"), quorate.FromEnd()}
+	equal(t, len(values(client, "demo", group...)), 0)
+	producer := must(client.Producer(ctx, "demo"))
+	for _, letter := range "abcd" {
+		must(producer.Append(ctx, text(string(letter))))
+	}
+	loop := func(consumer *quorate.Consumer, last string) (seen string) {
+		for record, err := range consumer.Records(ctx) {
+			if seen += string(must(record, err).Value); string(record.Value) == last {
+				break
+			}
+		}
+		return seen
+	}
+	consumer := must(client.Consumer(ctx, "demo", quorate.Last(4)))
+	var failures []error
+	for _, err := range consumer.Records(cancelled()) {
+		failures = append(failures, err)
+	}
+	equal(t, failures, []error{context.Canceled})
+	equal(t, []string{loop(consumer, "b"), loop(consumer, "")}, []string{"ab", "cd"})
+	member := must(client.Consumer(ctx, "demo", group...))
+	equal(t, loop(member, "b"), "ab")
+	member.Close()
+	equal(t, values(client, "demo", group...), []string{"b", "c", "d"})
+}
+
 func TestMembersHandAPartitionOver(t *testing.T) {
 	client := connect(t)
 	var members []*quorate.Consumer
