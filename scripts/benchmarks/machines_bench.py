@@ -63,7 +63,7 @@ class Unstable(Problem):
 def on_quorate(place: systems.Place, timeout_ms: int | None) -> Service:
   nodes = place.enter_context(Cluster(place.build, place.directory, logs=["demo", "store:partitions=3"], keep=True))
   nodes.start()
-  java = ["env", f"QUORATE_LIBRARY={place.build}/dataplane/client/libquorate.so.0", *systems.aeron_java(place, HARNESS),
+  java = ["env", f"QUORATE_LIBRARY={place.build}/dataplane/client/libquorate.so.0", *systems.aeron_java(place, HARNESS), java_build.NATIVE_ACCESS,
           "KeyValue$OnQuorate", nodes.endpoints(), nodes.name, timeout_ms or 5000]
   for member in range(3):
     place.serve(member, [*java, "member"])

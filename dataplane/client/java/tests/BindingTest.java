@@ -20,10 +20,14 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Random;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -87,9 +91,7 @@ public final class BindingTest {
 
   private static <T> FutureTask<T> aside(Callable<T> call) {
     FutureTask<T> task = new FutureTask<>(call);
-    Thread thread = new Thread(task);
-    thread.setDaemon(true);
-    thread.start();
+    Thread.ofPlatform().daemon().start(task);
     return task;
   }
 
@@ -170,6 +172,26 @@ public final class BindingTest {
     System.out.println("bytes allocated: sending " + sending + ", reading " + reading + ", futures " + futures);
     // An object has at least 16 bytes. The futures show that the counters work.
     equal(List.of(sending < count / 10, reading < count / 10, futures > 8 * count), List.of(true, true, true));
+  }
+
+  /** The scheduler adds at most 256 carriers, so these waits would starve the producer if they kept theirs. */
+  void testVirtualThreadsWaitWithoutCarriers() throws Exception {
+    int count = 300;
+    Consumer consumer = client.consumer(log, Map.of("follow", true));
+    CountDownLatch started = new CountDownLatch(count);
+    Set<Long> offsets = ConcurrentHashMap.newKeySet();
+    try (ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor()) {
+      for (int i = 0; i < count; i++) {
+        threads.submit(() -> {
+          RecordView view = new RecordView();
+          started.countDown();
+          return consumer.next(view) && offsets.add(view.offset());
+        });
+      }
+      started.await();
+      threads.submit(() -> append(count, RECORD)).get();
+    }
+    equal(offsets.size(), count);
   }
 
   void testBlockingStagesDeadlockNothing() throws Exception {

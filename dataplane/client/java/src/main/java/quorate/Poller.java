@@ -20,7 +20,8 @@ final class Poller {
   static final System.Logger LOG = System.getLogger("quorate");
   static final long FOREVER = Long.MAX_VALUE;
   /** Has as many threads as tasks, so that a future's blocking stage delays no other future. */
-  static final Executor POOL = Executors.newCachedThreadPool(task -> daemon(new Thread(task, "quorate-futures")));
+  static final Executor POOL = Executors.newCachedThreadPool(
+      Thread.ofPlatform().daemon().name("quorate-futures").factory());
   private static final int SLEEP_MAX_MS = 50; // so that the workers are watched
   private static final int PIPELINE_MIN = 256;
 
@@ -56,12 +57,7 @@ final class Poller {
       Native.close(client);
       throw new QuorateException(ErrorCode.IO, "cannot create an eventfd: raise the limit of open files", false, null);
     }
-    daemon(new Thread(this::run, "quorate-poller")).start();
-  }
-
-  static Thread daemon(Thread thread) {
-    thread.setDaemon(true);
-    return thread;
+    Thread.ofPlatform().daemon().name("quorate-poller").start(this::run);
   }
 
   /** Begins a call of the library. Returns the client's pointer, or throws if it is freed or about to be. */

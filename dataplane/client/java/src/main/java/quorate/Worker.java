@@ -26,6 +26,7 @@ final class Worker {
 
     Runner() {
       super("quorate-" + handle.getClass().getSimpleName());
+      setDaemon(true);
     }
 
     @Override
@@ -85,7 +86,7 @@ final class Worker {
   /** The caller holds the lock. */
   void start() {
     handle.poller.watches.add(this::watch);
-    Poller.daemon(new Runner()).start();
+    new Runner().start();
   }
 
   /** This must be the last action of a step, because another thread may own the loop afterwards. */
@@ -111,7 +112,7 @@ final class Worker {
     }
     if (current % 2 == 1 && (ended || System.nanoTime() - watchedNanos >= PATIENCE_NANOS)
         && turn.compareAndSet(current, current + 1)) {
-      Poller.daemon(new Runner()).start();
+      new Runner().start();
     }
     return ended;
   }
