@@ -9,14 +9,14 @@ import shutil
 from pathlib import Path
 
 import tap
-from benchmarks.counts_bench import LOADS, PROGRAM, count
+from benchmarks.counts_bench import LOADS, count
 from tap import check, equal
 
 # Each bound lies about 5 % above the measured figure.
 TRAFFIC = {"lone": {"packets": 6.4, "bytes_sent": 950, "writes": 1.05, "bytes_written": 4300},
            "batched": {"packets": 2.4, "bytes_sent": 430, "writes": 0.019, "bytes_written": 143},
            "streams": {"packets": 2.75, "bytes_sent": 2380, "writes": 0.017, "bytes_written": 1140}}
-INSTRUCTIONS = {"lone": 37000, "batched": 8000}
+INSTRUCTIONS = {"lone": 35100, "batched": 7850}
 OPTIONS = {"optimization": "3", "b_sanitize": "none", "b_coverage": False, "b_lto": False, "b_pgo": "off", "c_args": [], "march": "auto"}
 
 
@@ -44,15 +44,15 @@ def training() -> None:
 
 def is_reference_build() -> bool:
   options = json.loads(Path(tap.BUILD, "meson-info/intro-buildoptions.json").read_text("utf-8"))
-  program = Path(tap.BUILD, PROGRAM).read_bytes()
+  compiler = json.loads(Path(tap.BUILD, "meson-info/intro-compilers.json").read_text("utf-8"))["host"]["c"]
   return (all(option["value"] == OPTIONS[option["name"]] for option in options if option["name"] in OPTIONS)
-          and b"GCC: (Debian 12." in program and b"clang version" not in program)
+          and compiler["id"] == "gcc" and compiler["version"].startswith("16."))
 
 
 def instructions() -> None:
   """a lone round and a batched append take no more instructions than before"""
   if not is_reference_build():
-    raise tap.Skip("the bounds are those of a plain release build with Debian's gcc 12")
+    raise tap.Skip("the bounds are those of a plain release build with GCC 16")
   # valgrind presents all CPUs with AVX2 as one model, so the libraries choose the same code.
   if not shutil.which("valgrind") or "avx2" not in Path("/proc/cpuinfo").read_text("utf-8").split():
     raise tap.Skip("needs valgrind and AVX2")
