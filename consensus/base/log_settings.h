@@ -139,5 +139,13 @@ struct qr_log_settings qr_settings_unset(struct qr_log_settings settings, qr_gro
  * above 1 while it is unset, so older releases can read them until somebody uses the setting.
  */
 bool qr_settings_omit(const struct qr_log_settings *settings, unsigned row, qr_group group);
+/** A checksum of the settings that can change, for comparing them across machines. */
+uint32_t qr_settings_sum(const struct qr_log_settings *settings);
+/**
+ * Merge two rows of which either may be the newer one. The result keeps every record that either
+ * would keep. Settings that delete nothing come from `preferred`.
+ */
+struct qr_log_settings qr_settings_keep_more(struct qr_log_settings other,
+					     struct qr_log_settings preferred);
 
 #endif

@@ -88,6 +88,9 @@ void wire_put_delays(struct qr_writer *writer, const struct wire_delays *delays)
 				    (delays->is_full ? DELAYS_FULL : 0) |
 				    (delays->lacks_logs ? DELAYS_LACKS_LOGS : 0));
 	qr_write_u8(writer, delays->disk);
+	qr_write_u8(writer, delays->read_back);
+	qr_write_u32(writer, delays->sections_sum);
+	qr_write_u64(writer, delays->layout);
 	wire_message_end(writer, header, 0);
 }
 
@@ -106,6 +109,10 @@ struct wire_delays wire_next_delays(struct qr_reader *rest)
 		delays.is_full = (flags & DELAYS_FULL) != 0;
 		delays.lacks_logs = (flags & DELAYS_LACKS_LOGS) != 0;
 		delays.disk = (uint8_t)qr_earlier(qr_read_u8(&reader), WIRE_DISK_FAILS);
+		delays.read_back =
+			(uint8_t)qr_earlier(qr_read_u8(&reader), WIRE_READ_BACK_CONFLICTS);
+		delays.sections_sum = qr_read_u32(&reader);
+		delays.layout = qr_read_u64(&reader);
 	}
 	return delays;
 }

@@ -23,12 +23,23 @@ struct wire_replica_row {
 	bool knows_members;	/* MEMBERS would answer with QR_OK */
 	bool has_consumers;	/* a consumer group has a cursor or a member here */
 	qr_index members_index; /* of the entry with the configuration */
+	/* These two mean nothing in a row from release 0.5.0. */
+	uint64_t revision;     /* of the log's settings */
+	uint32_t settings_sum; /* qr_settings_sum of those that commands have set */
 };
 
 /** How a node's latest test write has fared. */
 enum wire_disk { WIRE_DISK_WORKS, WIRE_DISK_STALLS, WIRE_DISK_READ_ONLY, WIRE_DISK_FAILS };
 /** These follow "the disk of node N", and name the next step. */
 extern const char *const wire_disk_texts[];
+
+/** Why a node's control daemon has not finished its read-back for a while. */
+enum wire_read_back {
+	WIRE_READ_BACK_DONE,
+	WIRE_READ_BACK_LASTS,
+	WIRE_READ_BACK_LACKS_LOGS, /* that only other nodes know */
+	WIRE_READ_BACK_CONFLICTS,  /* the node and the control log contradict each other */
+};
 
 /** What a core tells of its delays, after a page of replicas. */
 struct wire_delays {
@@ -37,6 +48,10 @@ struct wire_delays {
 	uint8_t disk;	      /* enum wire_disk */
 	bool is_full;	      /* the disk has no room for further appends */
 	bool lacks_logs;      /* the node may not know all logs yet */
+	/* Release 0.5.0 sends none of the following, which are then 0. */
+	uint8_t read_back;     /* enum wire_read_back */
+	uint32_t sections_sum; /* of the names of the node's [log] sections; never 0 */
+	uint64_t layout;       /* the version of the node's layout */
 };
 
 /** One page, while it is written or read. Set `writer` or `reader`, and zero the rest. */

@@ -150,6 +150,8 @@ bool wire_put_replica_row(struct wire_rows *rows, const struct wire_replica_row 
 	qr_write_u64(&writer, row->members_index);
 	put_group(&writer, &row->status, true);
 	wire_put_health_row(&writer, &row->health);
+	qr_write_u64(&writer, row->revision);
+	qr_write_u32(&writer, row->settings_sum);
 	return wire_rows_put(rows, &writer);
 }
 
@@ -162,6 +164,8 @@ bool wire_next_replica_row(struct wire_rows *rows, struct wire_replica_row *ret_
 	ret_row->members_index = qr_read_u64(&reader);
 	get_group(&reader, true, &ret_row->status);
 	wire_get_health_row(&reader, &ret_row->health);
+	ret_row->revision = qr_read_u64(&reader);
+	ret_row->settings_sum = qr_read_u32(&reader);
 	return !reader.failed;
 }
 

@@ -31,8 +31,9 @@ uint64_t dp_host_timeline(const struct dp_host *host);
 QR_MUST_USE enum qr_error dp_host_set_timeline(struct dp_host *host, uint64_t timeline,
 					       struct dp_problem *ret_problem);
 
-/** The node's control daemon has reported its newest level. The node must be hosted. */
-void dp_process_note_daemon(struct dp_process *process, qr_node node, uint8_t level);
+/** The node's daemon has reported its newest level and its read-back. The node must be hosted. */
+void dp_process_note_daemon(struct dp_process *process, qr_node node, uint8_t level,
+			    uint8_t read_back);
 
 /** The replicas of a group, as a hosted node knows them; 0 if it knows no such group. */
 qr_nodes dp_host_replicas_of(const struct dp_host *host, qr_group group);

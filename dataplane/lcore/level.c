@@ -56,10 +56,15 @@ void dp_host_load_level(struct dp_host *host)
 	save(host, (uint8_t)level);
 }
 
-void dp_process_note_daemon(struct dp_process *process, qr_node node, uint8_t level)
+void dp_process_note_daemon(struct dp_process *process, qr_node node, uint8_t level,
+			    uint8_t read_back)
 {
 	struct dp_host *host = dp_process_host(process, node);
+	struct dp_published next = *host->published;
 
+	next.read_back = read_back;
+	if (read_back != host->published->read_back)
+		dp_host_publish(host, next);
 	host->daemon_level = level;
 	host->daemon_heard_ns = dp_clock_now();
 	dp_host_update_level(host, false);

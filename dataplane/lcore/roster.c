@@ -253,6 +253,15 @@ static struct qr_past past_of(const struct dp_host *host, const struct store_ros
 	return past;
 }
 
+static uint32_t sum_sections(const struct dp_host_roster *roster)
+{
+	uint32_t sum = 0;
+
+	for (uint32_t s = 0; s < roster->seed_count; s++)
+		sum = qr_crc32c(sum, roster->known[s].name, strlen(roster->known[s].name) + 1);
+	return sum | 1;
+}
+
 /** The next roster, in the memory of the one before the one in force. */
 static const struct dp_roster *make_roster(struct dp_host *host)
 {
@@ -264,12 +273,14 @@ static const struct dp_roster *make_roster(struct dp_host *host)
 	for (uint32_t k = 0; k < roster->known_count; k++) {
 		const struct store_roster_log *log = &roster->known[k];
 		const struct dp_replica *replica = dp_replica_find(roster, log->group);
+		const struct qr_log_settings commanded = commanded_settings(roster, log);
 
 		partitions[k] = (struct dp_partition){.config = config_of(host, log, &order),
 						      .past = past_of(host, log)};
 		if (replica == NULL || replica->closing)
 			continue;
 		partitions[k].here = true;
+		partitions[k].settings_sum = qr_settings_sum(&commanded);
 		partitions[k].segments = replica->segments;
 		partitions[k].doubted = replica->segments.count == 0 && is_seed(log->group) &&
 					!dp_roster_is_changed(roster, log->group);
@@ -282,6 +293,7 @@ static const struct dp_roster *make_roster(struct dp_host *host)
 		.count = roster->known_count,
 		.partitions = partitions,
 		.digest = digest_of(roster, partitions),
+		.sections_sum = sum_sections(roster),
 		.deleted = {roster->deleted[which], roster->saved.closed_count},
 	};
 	for (uint32_t k = 0; k < roster->known_count; k++) {

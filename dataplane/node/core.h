@@ -47,6 +47,7 @@ struct dp_partition {
 	struct store_extent segments; /* that it had when it came to be here */
 	bool doubted;		      /* there is nothing, and that may be a loss: founding.c */
 	struct qr_past past;	      /* of a configured log: founding.c */
+	uint32_t settings_sum;	      /* as in wire_replica_row */
 	const void *files;	      /* the poll loop's own */
 };
 
@@ -62,6 +63,7 @@ struct dp_roster {
 	uint64_t digest;		       /* of the partitions, for descriptions */
 	struct store_roster_ranges deleted;
 	bool has_local_retention; /* in any partition */
+	uint32_t sections_sum;	  /* as in wire_delays */
 };
 
 /** NULL: no log has it. */
@@ -90,6 +92,7 @@ struct dp_published {
 	struct qr_history history; /* as the data directory has it */
 	bool is_replaced;	   /* by a later history, so the node serves no client */
 	struct wire_level level;   /* all zeros in simulations, which use the oldest level */
+	uint8_t read_back;	   /* enum wire_read_back, as the node's daemon has reported it */
 	uint64_t timeline;	   /* of the cluster's archive (leader/archive.c); 0: that is off */
 };
 

@@ -61,16 +61,19 @@ static void list_deleted(const struct dp_host *host, const char *word, char *ans
 		dp_say(answer, "%s\n", dp_lines_print_deleted(&deleted.ranges[r]).text);
 }
 
-static void run_daemon(const struct dp_command_server *server, const char *word, char *answer)
+static void run_daemon(const struct dp_command_server *server, char *rest, char *answer)
 {
+	uint64_t read_back = 0;
 	uint64_t level;
 
-	if (!dp_lines_number(word, UINT8_MAX, &level)) {
-		dp_say(answer, "error: expected: layout daemon LEVEL\n");
+	if (!dp_lines_number(dp_lines_word(&rest), UINT8_MAX, &level)) {
+		dp_say(answer, "error: expected: layout daemon LEVEL [READ_BACK]\n");
 		return;
 	}
+	(void)!dp_lines_number(dp_lines_word(&rest), UINT8_MAX, &read_back);
 	for (qr_nodes left = server->hosted; left != 0;)
-		dp_process_note_daemon(server->process, qr_nodes_take(&left), (uint8_t)level);
+		dp_process_note_daemon(server->process, qr_nodes_take(&left), (uint8_t)level,
+				       (uint8_t)read_back);
 	dp_say(answer, "ok\n");
 }
 
@@ -88,7 +91,7 @@ void dp_command_layout(const struct dp_command_server *server, char *rest, char 
 	} else if (strcmp(verb, "deleted") == 0) {
 		list_deleted(server->hosts[0], dp_lines_word(&rest), answer);
 	} else if (strcmp(verb, "daemon") == 0) {
-		run_daemon(server, dp_lines_word(&rest), answer);
+		run_daemon(server, rest, answer);
 	} else if (strcmp(verb, "set") != 0 ||
 		   !dp_lines_number(dp_lines_word(&rest), STORE_ROSTER_VERSION_MAX, &seen) ||
 		   !dp_lines_number(dp_lines_word(&rest), STORE_ROSTER_VERSION_MAX, &version)) {

@@ -132,8 +132,8 @@ To do the same by hand, send the commands to every node.
 	Print or set the timeline of the archive, in decimal. Unless it is 0, the
 	node frees only archived entries. The control daemon sets it.
 
-*layout daemon* _LEVEL_
-	Tell the node the newest level that its control daemon supports. The node reports it for 12 seconds, for *quorate cluster upgrade*.
+*layout daemon* _LEVEL_ [_READ_BACK_]
+	Tell the node the newest level that its control daemon supports, and what that daemon waits for. The node reports both for 12 seconds, for *quorate cluster upgrade* and *quorate status*.
 
 *layout set* _SEEN_ _VERSION_
 	Declare that the node's logs and nodes are those of _VERSION_. Lines of the form *deleted* _FIRST_ _LAST_ may follow; they delete those groups. The node

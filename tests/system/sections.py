@@ -59,6 +59,21 @@ def edits():
     check(f"\nsettings 2 0 {1 << 30} 0 " in pathlib.Path(nodes.data(1), "sections").read_text(), "the section's retention is recorded")
 
 
+def half_a_rename():
+  """The status is unhealthy until all nodes run with a log's new name"""
+  with tap.small_cluster() as nodes:
+    write(nodes, LOGS)
+    nodes.start()
+    nodes.wait_healthy()
+    write(nodes, [("renamed", 1, "renamed_from = first\n"), LOGS[1]])
+    nodes.stop(3)
+    nodes.start(3)
+    wait_for(lambda: b"nodes 1,2 and node 3 run with DIFFERENT [log] SECTIONS" in b" ".join(nodes.quorate("status", check=False).stderr.split()), 30, "the finding")
+    nodes.stop(1, 2)
+    nodes.start(1, 2)
+    nodes.wait_healthy()
+
+
 def an_unwritable_list():
   """A node leaves an unchanged list alone, and starts with a warning if it cannot save a changed one"""
   with tap.small_cluster(nodes=1) as nodes:
@@ -129,4 +144,4 @@ def an_archive():
 
 
 if __name__ == "__main__":
-  tap.run([edits, an_unwritable_list, a_new_disk, an_interrupted_start, an_absent_peer, an_archive])
+  tap.run([edits, half_a_rename, an_unwritable_list, a_new_disk, an_interrupted_start, an_absent_peer, an_archive])

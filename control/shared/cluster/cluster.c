@@ -460,6 +460,9 @@ static void take_rows(struct dp_ask *ask, const struct wire_status_reply *status
 			.group = row.status,
 			.knows_members = row.knows_members,
 			.has_consumers = row.has_consumers,
+			.tells_settings = asking->member->level.newest >= WIRE_LEVEL_0_6_0,
+			.settings_sum = row.settings_sum,
+			.revision = row.revision,
 			.members_index = row.members_index,
 			.health = row.health,
 		};
@@ -494,6 +497,9 @@ static void take_status(struct dp_ask *ask, const struct dp_answer *answer)
 	member->delays.is_full |= answer->delays.is_full;
 	member->delays.lacks_logs |= answer->delays.lacks_logs;
 	member->delays.disk = answer->delays.disk;
+	member->delays.read_back = answer->delays.read_back;
+	member->delays.sections_sum = answer->delays.sections_sum;
+	member->delays.layout = qr_later(member->delays.layout, answer->delays.layout);
 	if (member->delays.election_ms < answer->delays.election_ms)
 		member->delays.election_ms = answer->delays.election_ms;
 	take_rows(ask, status);

@@ -41,6 +41,9 @@ struct ctl_replica {
 	struct wire_status_group group;
 	bool knows_members;
 	bool has_consumers;
+	bool tells_settings; /* false for release 0.5.0, which sends neither of the next two */
+	uint32_t settings_sum;
+	uint64_t revision;
 	qr_index members_index;
 	struct wire_health_group health;
 	qr_nodes behind; /* of a leader: its followers that are not in sync */

@@ -576,6 +576,56 @@ static void find_missing_roster(const struct ctl_member *member, struct ctl_find
 			 member->endpoint.node);
 }
 
+static void find_daemon_wait(const struct ctl_cluster *cluster, const struct ctl_member *member,
+			     struct ctl_findings *findings)
+{
+	static const char *const texts[] = {
+		[WIRE_READ_BACK_LASTS] =
+			"takes no commands until it has compared the control log with its node; "
+			"if that lasts, its GET /readyz?verbose=1 names the cause and the next "
+			"step",
+		[WIRE_READ_BACK_LACKS_LOGS] =
+			"takes no commands, because other nodes have logs that its node and the "
+			"control log lack; start the control daemons of the other nodes",
+		[WIRE_READ_BACK_CONFLICTS] =
+			"finds that its node contradicts the control log; its output and its GET "
+			"/readyz?verbose=1 name the log and the next step",
+	};
+
+	/* Without a leader of the control log every daemon waits, and that has its own finding. */
+	if (member->delays.read_back != WIRE_READ_BACK_DONE &&
+	    ctl_cluster_leader(cluster, 0) != NULL) {
+		ctl_findings_add(findings, "the control daemon of node %u %s",
+				 member->endpoint.node, texts[member->delays.read_back]);
+	}
+}
+
+/* A client learns the logs' names from any one node. */
+static void find_renamed(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	qr_nodes same = 0;
+	qr_nodes others = 0;
+	uint32_t first = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		uint32_t sum = cluster->members[i].delays.sections_sum;
+
+		first = first != 0 ? first : sum;
+		if (sum != 0)
+			*(sum == first ? &same : &others) |=
+				qr_nodes_of(cluster->members[i].endpoint.node);
+	}
+	if (others == 0)
+		return;
+	ctl_findings_add(findings,
+			 "%s %s and %s %s run with DIFFERENT [log] SECTIONS, so clients find a "
+			 "renamed, added or removed log only at times; give every machine's file "
+			 "the same sections, with 'renamed_from' after a rename, and restart the "
+			 "nodes and daemons that have not read them",
+			 some(same), ctl_units_nodes(same).text, some(others),
+			 ctl_units_nodes(others).text);
+}
+
 static void find_bad_disk(const struct ctl_member *member, struct ctl_findings *findings)
 {
 	enum ctl_verdict verdict = ctl_verdict_disk(member);
@@ -904,7 +954,9 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 			find_cut_off(&cluster->members[i], ret_findings);
 		find_bad_disk(&cluster->members[i], ret_findings);
 		find_missing_roster(&cluster->members[i], ret_findings);
+		find_daemon_wait(cluster, &cluster->members[i], ret_findings);
 	}
+	find_renamed(cluster, ret_findings);
 	find_leaderless(cluster, ret_findings);
 	ctl_waiting_find_blocked(cluster, ret_findings);
 	find_irreplaceable(cluster, ret_findings);

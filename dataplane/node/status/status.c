@@ -11,7 +11,7 @@
 #include "dataplane/node/replication/replication.h"
 
 #define REPLICA_ROWS_MAX 64	 /* of a page, because appends wait while the core fills it */
-#define REPLICA_ROWS_BYTES 1026	 /* then the page fits the smallest MTU of IPv6 */
+#define REPLICA_ROWS_BYTES 1013	 /* then the page fits the smallest MTU of IPv6 */
 #define PARTITION_ROWS_BYTES 896 /* likewise, with up to seven nodes */
 #define SILENCE_MIN_NS                                                                             \
 	1000000000u /* the least silence after which a member counts as not following */
@@ -427,6 +427,13 @@ void dp_status_fill(struct dp_core *core, const struct wire_status *request, siz
 		fill_stages(core, ret_reply);
 }
 
+static const struct dp_partition *find_partition(const struct dp_core *core, qr_group group)
+{
+	return core->published != NULL && core->published->roster != NULL
+		       ? dp_roster_partition(core->published->roster, group)
+		       : NULL;
+}
+
 /** Returns the longest election timeout of those replicas. */
 static qr_ns put_replica_rows(struct dp_core *core, uint32_t first, struct wire_rows *rows)
 {
@@ -436,7 +443,10 @@ static qr_ns put_replica_rows(struct dp_core *core, uint32_t first, struct wire_
 
 	for (uint32_t i = 0; i < count; i++) {
 		const struct dp_group *group = &core->groups[positions[i]];
-		struct wire_replica_row row;
+		const struct dp_partition *partition = find_partition(core, group->config.group);
+		struct wire_replica_row row = {
+			.revision = group->config.revision,
+			.settings_sum = partition != NULL ? partition->settings_sum : 0};
 		enum qr_error error = dp_core_describe_group(core, positions[i], &row.status);
 
 		QR_ASSERT(error == QR_OK);
@@ -483,6 +493,12 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 	    core->published->level.newest != 0) {
 		if (core->config.disk_state != NULL)
 			delays.disk = __atomic_load_n(core->config.disk_state, __ATOMIC_RELAXED);
+		if (core->published->level.daemon != 0)
+			delays.read_back = core->published->read_back;
+		if (core->published->roster != NULL)
+			delays.sections_sum = core->published->roster->sections_sum;
+		if (core->published->layout != NULL)
+			delays.layout = core->published->layout->version;
 		wire_put_delays(writer, &delays);
 		wire_put_level(writer, &core->published->level);
 	}
