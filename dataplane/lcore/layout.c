@@ -246,6 +246,18 @@ static bool knows_node(const struct dp_host *host, const struct store_node *node
 	return node->node == host->node && !node->is_gone; /* its configuration has its address */
 }
 
+/** True if neither row has a revision, and the peer's would delete records that the own keeps. */
+static bool keeps_less(const struct dp_host *host, const struct store_roster_log *log)
+{
+	const struct store_roster_log *own = store_roster_log_of(&host->roster->saved, log->group);
+	struct qr_log_settings merged;
+
+	if (own == NULL || own->revision != 0 || log->revision != 0)
+		return false;
+	merged = qr_settings_keep_more(own->settings, log->settings);
+	return (qr_settings_diff(&merged, &log->settings) & QR_SET_ANY_TIME) != 0;
+}
+
 /**
  * Adapt a peer's record of a partition to this node.
  * Errors: QR_STALE  the record does not concern this node; QR_BUSY  only a daemon can decide.
@@ -270,6 +282,8 @@ static enum qr_error adapt(const struct dp_host *host, struct store_roster_log *
 	if (known != NULL && strcmp(log->name, WIRE_SERVICES_LOG) == 0 &&
 	    known->settings.retention_bytes > log->settings.retention_bytes)
 		log->settings.retention_bytes = known->settings.retention_bytes;
+	if (keeps_less(host, log)) /* The peer may have had it from an older control log. */
+		return QR_BUSY;
 	return log->hosts != 0 ? QR_OK : QR_STALE;
 }
 
@@ -309,9 +323,10 @@ static enum qr_error open_logs(struct dp_host *host, struct dp_lines_layout *lay
 	}
 	error = dp_host_open_logs(host, logs, early, problem);
 	if (error == QR_OK && needs_daemon) {
-		return dp_refuse(problem, QR_BUSY,
-				 "the node has lost its data before, so only its control daemon "
-				 "can give it a new replica");
+		return dp_refuse(
+			problem, QR_BUSY,
+			"only its control daemon can lower a retention that has no revision, "
+			"or add a replica after a loss of data: start that daemon");
 	}
 	if (error != QR_OK)
 		return error;

@@ -287,7 +287,7 @@ def outage(site):
   site.nodes.wait_everywhere(lambda node: "ARCHIVE FAILS" in str(site.daemons.api(node).get("/v1/archive")), "the failure")
   check(re.search(b"(?s)the archive fails.*Type its name", said := decline_deletion(site)), said)
   site.nodes.quorate("append", LOG, input=b"not archived\n")
-  check(b"still serves: the archive does not have" in (said := site.nodes.quorate("log", "delete", LOG, "--yes", check=False).stderr), said)
+  check(b"was not deleted: the archive does not have" in (said := site.nodes.quorate("log", "delete", LOG, "--yes", check=False).stderr), said)
   site.nodes.kill(3)
   wait_for(lambda: site.archive.status().get("offloaded_records") == 0, 60, "no node knows of offloaded records")
   check(b"only the current archive" in site.nodes.quorate("archive", "disable", "--yes", check=False).stderr, "disabling is not refused")

@@ -94,6 +94,26 @@ def interrupted(daemons):
   check(b"is closed" not in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, "the advice has not helped")
 
 
+def abandoned(daemons):
+  """The daemons finish a recorded deletion whose request has died, and delete no log while a partition of it is open"""
+  nodes = daemons.cluster
+  groups = {}
+  for log, hosts in (("ajar", "1,3"), ("begun", "1,2")):
+    nodes.quorate("log", "create", log, "--nodes", hosts, "--replicas", "1", "--partitions", "2")
+    groups[log] = nodes.group(log)["group"]
+  nodes.kill(3)
+  nodes.leader("_control")
+  for log, group in groups.items():
+    record = {"v": 8, "type": "log.close", "id": log, "by": "", "at_ms": 1, "args": {"name": log, "group": group}}
+    nodes.quorate("append", "_control", input=json.dumps(record).encode() + b"\n")
+  wait_for(lambda: "begun" not in names(nodes), 60, "the deletion has finished")
+  said = refusal(nodes, "log", "delete", "ajar", "--yes")
+  check("log 'ajar' is being deleted" in said and "has no leader" in said, said)
+  check("is being deleted" in refusal(nodes, "log", "alter", "ajar", "--partitions", "3", "--nodes", "1"), "the log grows")
+  nodes.start(3)
+  wait_for(lambda: "ajar" not in names(nodes), 60, "the other deletion has finished")
+
+
 def stuck_transaction(daemons):
   """No forced deletion aborts a transaction that may be acknowledged, even if a partition vanishes between its check and its close"""
   nodes = daemons.cluster
@@ -115,7 +135,7 @@ def stuck_transaction(daemons):
     wait_for(lambda: is_closed(nodes, 1, other), 60, "waiting/1 is closed")
     tell(nodes, f"log close {group}", to=[1])
     said = deletion.communicate(timeout=120)[1].decode()
-  check(deletion.returncode == 1 and "was not deleted" in said and "transaction" in said, said)
+  check(deletion.returncode == 1 and "is being deleted" in said and "transaction" in said, said)
   nodes.start(3)
   nodes.leader("lost")
 
@@ -158,4 +178,4 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([confirmed, neighbours, interrupted, stuck_transaction, without_a_leader, restart_without_a_node], make)
+  tap.run([confirmed, neighbours, interrupted, abandoned, stuck_transaction, without_a_leader, restart_without_a_node], make)

@@ -275,9 +275,11 @@ def one_node_deletes_no_log():
         nodes.quorate("append", "orders", input=LINES)
         ask(nodes, 3, f"log close {group}")
         wait_for(lambda: b"[!]logs unknown" in daemons.api(3).send("get", "/readyz?verbose=1").body, PATIENCE_S, "the daemon reports it")
+        wait_for(lambda: b"daemon of node 3 finds" in nodes.quorate("status", check=False).stderr, PATIENCE_S, "the status names it")
         check(read(nodes, "orders") == LINES, "what was read is not what was appended")
         nodes.quorate("log", "delete", "orders", "--yes")
         wait_for(lambda: daemons.api(3).send("get", "/readyz").status == 200, PATIENCE_S, "the daemon is ready again")
+        nodes.wait_healthy()
 
 
 def a_node_was_replaced():

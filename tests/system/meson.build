@@ -95,6 +95,7 @@ cluster_tests = {
   'cores': {'timeout': 240},
   'counts': {'timeout': 600, 'tools': ['valgrind'], 'needs': [packets_count_exe]},
   'datagrams': {'timeout': 120},
+  'altering': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'deletion': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'kubernetes': {'timeout': 600, 'tools': ['kafka', 'compose'], 'needs': [quorate_controld_exe, quorate_kafka_exe, append_and_read_exe]},
   'compose': {'timeout': 600, 'tools': ['kafka', 'compose'], 'needs': [quorate_controld_exe, quorate_kafka_exe, append_and_read_exe]},
@@ -284,7 +285,7 @@ cluster_tests = {
 # The gate always runs these: the fault tests of clusters, the journal, transactions, compaction and Kafka, what deletes records or checks
 # a right, and the metrics, which are here only because they install Prometheus.
 gate_tests = [
-  'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
+  'altering', 'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
   'compaction_limits', 'counts', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
   'partition', 'pause', 'recover', 'recover_control', 'recover_layout', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',

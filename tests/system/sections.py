@@ -68,7 +68,8 @@ def half_a_rename():
     write(nodes, [("renamed", 1, "renamed_from = first\n"), LOGS[1]])
     nodes.stop(3)
     nodes.start(3)
-    wait_for(lambda: b"nodes 1,2 and node 3 run with DIFFERENT [log] SECTIONS" in b" ".join(nodes.quorate("status", check=False).stderr.split()), 30, "the finding")
+    finding = b"nodes 1,2 and node 3 run with DIFFERENT [log] SECTIONS"
+    wait_for(lambda: finding in b" ".join(nodes.quorate("status", check=False).stderr.split()), 30, "the finding")
     nodes.stop(1, 2)
     nodes.start(1, 2)
     nodes.wait_healthy()

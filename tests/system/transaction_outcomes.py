@@ -192,20 +192,20 @@ def lost_participant(nodes):
 
 def forced_deletion(nodes):
   """A stuck transaction delays the deletion of its logs, and even a forced deletion waits for an operator's verdict."""
-  for log, node in (("waiting", "1"), ("lost", "3"), ("unrelated", "1")):
+  for log, node in (("waiting", "1"), ("witness", "1"), ("lost", "3"), ("unrelated", "1")):
     nodes.quorate("log", "create", log, "--nodes", node)
   with connect(nodes) as dead:
     transactor = Transactor(dead)
-    transactor.commit("first", "waiting", "lost")
-    name = transactor.begin("stuck", "waiting", "lost")
+    transactor.commit("first", "waiting", "witness", "lost")
+    name = transactor.begin("stuck", "waiting", "witness", "lost")
     nodes.kill(3)
     nodes.leader("_control")  # The control log has a leader again, so nothing delays the first deletion.
     transactor.prepare()
     wait_for(lambda: call("poll", dead.handle, 0) or nodes.client.end("waiting") == 2, 60, "a part")  # Node 3 cannot vote, so no mark follows.
     said = nodes.quorate("log", "delete", "waiting", "--yes", "--force", check=False).stderr.decode()  # The part is still young.
-    check("was not deleted" in said and f"transaction resolve {name} --force" in said, said)
+    check("is being deleted" in said and f"transaction resolve {name} --force" in said, said)
     said = nodes.quorate("log", "delete", "waiting", "--yes", check=False).stderr.decode()
-    check("was not deleted" in said and "transaction" in said, said)
+    check("is being deleted" in said and "transaction" in said, said)
     said = nodes.quorate("log", "delete", "lost", "--yes", "--force", check=False).stderr.decode()
     check("was not deleted" in said and f"transaction resolve {name} --force" in said, said)
     nodes.quorate("log", "delete", "unrelated", "--yes", "--force")
@@ -214,7 +214,8 @@ def forced_deletion(nodes):
     check("was not deleted" in said and "--force" in said, said)
     said = nodes.quorate("log", "delete", "lost", "--yes", "--force", "--unchecked").stderr.decode()
     check("not confirmed" in said and "partitions of other logs without a leader" in said, said)
-    equal(nodes.client.values("waiting"), ["first", "stuck"], "the records")
+    equal(nodes.client.values("witness"), ["first", "stuck"], "the records")
+    wait_for(lambda: b"waiting" not in nodes.quorate("log", "list").stdout, 60, "the daemons finish the deletion")
   nodes.start(3)
 
 

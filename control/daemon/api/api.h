@@ -130,7 +130,15 @@ void ctl_api_release_numbers(const struct ctl_http_call *call);
 /** The configuration file of a new node, without its own settings; to free(). */
 char *ctl_api_config_for(const struct ctl_http_call *call, qr_node node);
 
-/* ---- logs.c, log_changes.c, log_delete.c ---- */
+/* ---- logs.c, log_changes.c, log_delete.c, log_settings.c ---- */
+
+/**
+ * A change gives all settings of the path's log a new revision, so the state must have the newest.
+ * True also if the request changes none. False: in the answer.
+ */
+bool ctl_api_may_revise(const struct ctl_http_call *call);
+/** After that change, wait until no leader can use the old settings. False: in the answer. */
+bool ctl_api_await_settings(const struct ctl_http_call *call);
 
 struct ctl_closing;
 /** Why a partition cannot be closed or trimmed, worded to follow "because"; to free(). */

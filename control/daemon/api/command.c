@@ -187,7 +187,7 @@ static void submit(const struct ctl_http_call *call, const char *type, const jso
 		   struct ctl_ledger_result *ret_result)
 {
 	struct ctl_api_key key;
-	const struct ctl_ledger_record record = {
+	struct ctl_ledger_record record = {
 		.type = type, .id = key.id, .by = name_of(call->request), .args = args};
 	enum qr_error error;
 
@@ -198,6 +198,8 @@ static void submit(const struct ctl_http_call *call, const char *type, const jso
 	if (strcmp(type, "log.delete") == 0 ? !ctl_api_take_key(call, &key)
 					    : !catch_up(call, &key) || !ctl_http_may_change(call))
 		return;
+	if (strcmp(type, "log.close") == 0) /* The key belongs to the log.delete that follows. */
+		record.id = NULL;
 	error = ctl_ledger_submit(call->daemon->ledger, &record, CTL_API_PATIENCE, ret_result);
 	if (error != QR_OK)
 		refuse_undecided(call, error, &key);

@@ -839,8 +839,9 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 
 static void grow(const struct ctl_http_call *call, struct log_request *request, json_t *args)
 {
-	if (prepare_growth(call, request, args) &&
-	    ctl_api_command(call, "log.grow", json_incref(args), NULL))
+	if (ctl_api_may_revise(call) && prepare_growth(call, request, args) &&
+	    ctl_api_command(call, "log.grow", json_incref(args), NULL) &&
+	    ctl_api_await_settings(call))
 		(void)answer_led(call, request);
 	ctl_reservations_release(&request->reservation);
 	json_decref(args);
@@ -852,8 +853,11 @@ static void change_settings(const struct ctl_http_call *call, const char *name, 
 	if (dp_config_log(call->daemon->config, name) != NULL && json_object_size(args) > 1 &&
 	    !ctl_http_flag(call->request, "dry_run"))
 		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
-	if (ctl_api_command(call, "log.alter", args, NULL))
+	if (ctl_api_may_revise(call) &&
+	    ctl_api_command(call, "log.alter", json_incref(args), NULL) &&
+	    ctl_api_await_settings(call))
 		ctl_api_get_log(call);
+	json_decref(args);
 }
 
 void ctl_api_alter_log(const struct ctl_http_call *call)

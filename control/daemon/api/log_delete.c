@@ -2,8 +2,10 @@
  * Deleting a log: check all partitions, close them, and only then free the name in the control log.
  * A node that has not heard of the deletion can then no longer acknowledge an append.
  *
- * Owns nothing. A daemon that dies in between leaves a log that is listed and has closed
- * partitions; the same request continues from there.
+ * Closing cannot be undone, so log.close first records the deletion. Before that record a request
+ * can be refused, and after it the controller finishes what the request leaves
+ * (operations/deletions.c). Release 0.5.0 has no such record, so until the upgrade is confirmed,
+ * only a repeated request finishes. Owns nothing.
  */
 #include "control/daemon/api/api.h"
 #include "control/daemon/api/handlers.h"
@@ -29,9 +31,25 @@ struct deletion {
 	const char *name;
 	uint32_t count; /* 0: there is nothing to close */
 	struct ctl_closing *partitions;
+	bool is_recorded;   /* by log.close, so it can no longer be refused */
+	bool has_closed;    /* this request has asked partitions to close */
 	bool is_unarchived; /* the archive is on, and may lack the last records */
 	char *leaderless;   /* the first leaderless partition of another log, or NULL */
 };
+
+/* These two tell a deletion that waits from one that is refused. */
+static const char *code_of(const struct deletion *deletion, const char *refusal)
+{
+	return deletion->is_recorded ? "being-deleted" : refusal;
+}
+
+static const char *fate_of(const struct deletion *deletion)
+{
+	return deletion->is_recorded
+		       ? "is being deleted, which the daemons finish as soon as this is resolved"
+	       : deletion->has_closed ? "was not deleted, and may be closed to clients"
+				      : "was not deleted";
+}
 
 /* ---- closing ---- */
 
@@ -43,6 +61,7 @@ static void list_partitions(const struct ctl_http_call *call, struct deletion *d
 		ctl_state_find_log(ctl_ledger_lock(ledger), deletion->name);
 
 	if (log != NULL && log->partitions[0].group >= CTL_STATE_GROUP_FIRST) {
+		deletion->is_recorded = log->closing_ms != 0;
 		deletion->count = log->partition_count;
 		deletion->partitions =
 			ctl_heap_take(deletion->count, sizeof(*deletion->partitions));
@@ -190,13 +209,12 @@ static bool check_archived(const struct ctl_http_call *call, const struct deleti
 		return true;
 	uploads = look_at_uploads(call->daemon);
 	return ctl_http_problem(
-		call->answer, 409, "not-archived",
+		call->answer, 409, code_of(deletion, "not-archived"),
 		"repeat the deletion when 'quorate archive status' shows no problem. 'quorate log "
 		"delete --force' (?force=1) deletes the log anyway; a restore then lacks its last "
 		"records, even those of transactions with other logs",
-		"log '%s' was not deleted, and %s: the archive does not have its last records (%s)",
-		deletion->name,
-		count_in(deletion, CTL_CLOSE_DONE) == 0 ? "still serves" : "is closed to clients",
+		"log '%s' %s: the archive does not have its last records (%s)", deletion->name,
+		fate_of(deletion),
 		uploads.problem[0] != '\0' && sees_cluster(call) ? uploads.problem
 								 : "the upload is not finished");
 }
@@ -267,10 +285,10 @@ static void refuse_open(const struct ctl_http_call *call, const struct deletion 
 		"'quorate log delete --force' (?force=1) deletes it anyway");
 
 	add_risks(&advice, deletion);
-	ctl_http_problem(call->answer, 409, "not-closed", advice,
-			 "log '%s' was not deleted, and its name stays taken: %s. Partitions known "
-			 "to be closed: %u of %u",
-			 deletion->name, text, count_in(deletion, CTL_CLOSE_DONE), deletion->count);
+	ctl_http_problem(call->answer, 409, code_of(deletion, "not-closed"), advice,
+			 "log '%s' %s: %s. Partitions known to be closed: %u of %u", deletion->name,
+			 fate_of(deletion), text, count_in(deletion, CTL_CLOSE_DONE),
+			 deletion->count);
 	free(advice);
 	free(text);
 }
@@ -319,7 +337,8 @@ static bool find_stuck(struct stuck *stuck)
 	return error == QUORATE_OK;
 }
 
-static void refuse_stuck(const struct ctl_http_call *call, const char *name, const char *id)
+static void refuse_stuck(const struct ctl_http_call *call, const struct deletion *deletion,
+			 const char *id)
 {
 	char *advice =
 		ctl_heap_print("start its partitions' nodes, and repeat the deletion. If they are "
@@ -327,12 +346,13 @@ static void refuse_stuck(const struct ctl_http_call *call, const char *name, con
 			       "--force commit' or '--force abort', which is not atomic",
 			       id);
 
-	ctl_http_problem(
-		call->answer, 409, "not-closed",
-		id[0] != '\0' ? advice : "repeat the deletion later, or ask the cluster's operator",
-		"log '%s' was not deleted: it may hold the outcome of %s%s, which is "
-		"undecided and may have been acknowledged. Some partitions may be closed already",
-		name, id[0] != '\0' ? "transaction " : "a transaction in another log", id);
+	ctl_http_problem(call->answer, 409, code_of(deletion, "not-closed"),
+			 id[0] != '\0' ? advice
+				       : "repeat the deletion later, or ask the cluster's operator",
+			 "log '%s' %s: it may hold the outcome of %s%s, which is "
+			 "undecided and may have been acknowledged",
+			 deletion->name, fate_of(deletion),
+			 id[0] != '\0' ? "transaction " : "a transaction in another log", id);
 	free(advice);
 }
 
@@ -348,20 +368,21 @@ static bool check_transactions(const struct ctl_http_call *call, struct deletion
 	free(deletion->leaderless);
 	deletion->leaderless = find_leaderless(call, deletion->name);
 	if (stuck.exists) {
-		refuse_stuck(call, deletion->name, stuck.id);
+		refuse_stuck(call, deletion, stuck.id);
 		return false;
 	}
 	if ((is_listed && deletion->leaderless == NULL) ||
 	    (ctl_http_flag(call->request, "force") && ctl_http_flag(call->request, "unchecked")))
 		return true;
 	return ctl_http_problem(
-		call->answer, 409, "not-closed",
+		call->answer, 409, code_of(deletion, "not-closed"),
 		"start the missing nodes, and repeat the deletion. If they are gone for good, use "
 		"'quorate log delete --force --unchecked' (?force=1&unchecked=1); such a "
 		"transaction then blocks its partitions until you decide it",
-		"log '%s' was not deleted: it cannot be closed, and may hold the outcome of a "
-		"transaction with %s, which cannot be asked. Some partitions may be closed already",
-		deletion->name, deletion->leaderless != NULL ? deletion->leaderless : "other logs");
+		"log '%s' %s: it cannot be closed, and may hold the outcome of a "
+		"transaction with %s, which cannot be asked",
+		deletion->name, fate_of(deletion),
+		deletion->leaderless != NULL ? deletion->leaderless : "other logs");
 }
 
 /* ---- the request ---- */
@@ -418,12 +439,26 @@ static bool was_overtaken_by_itself(const struct ctl_http_call *call, struct del
 {
 	bool repeated;
 
-	deletion->count = 0;
 	if (!ctl_api_find_repeated(call, &repeated))
 		return false;
 	if (!repeated)
-		ctl_api_no_log(call->answer, deletion->name);
-	return repeated;
+		return ctl_api_no_log(call->answer, deletion->name);
+	deletion->count = 0;
+	return true;
+}
+
+/* False: in the answer. */
+static bool record_deletion(const struct ctl_http_call *call, struct deletion *deletion)
+{
+	if (deletion->is_recorded ||
+	    ctl_ledger_version(call->daemon->ledger) < CTL_STATE_VERSION_REVISIONS)
+		return true;
+	deletion->is_recorded =
+		ctl_api_command(call, "log.close",
+				json_pack("{s:s, s:I}", "name", deletion->name, "group",
+					  (json_int_t)deletion->partitions[0].group),
+				NULL);
+	return deletion->is_recorded;
 }
 
 /*
@@ -444,6 +479,9 @@ static bool check_and_close(const struct ctl_http_call *call, struct deletion *d
 		return false;
 	if (ctl_http_flag(call->request, "dry_run"))
 		return true;
+	if (!record_deletion(call, deletion))
+		return false;
+	deletion->has_closed = true;
 	advance(call, deletion, CTL_CLOSE_READY);
 	if (!force && count_in(deletion, CTL_CLOSE_FAILED) != 0)
 		return true;
@@ -477,10 +515,9 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 		return was_overtaken_by_itself(call, deletion);
 	if (listed != deletion->count) {
 		return ctl_http_problem(
-			call->answer, 409, "not-closed", "repeat the deletion",
-			"log '%s' was not deleted: it has gained partitions meanwhile, "
-			"which are not closed",
-			deletion->name);
+			call->answer, 409, code_of(deletion, "not-closed"), "repeat the deletion",
+			"log '%s' %s: it has gained partitions meanwhile, which are not closed",
+			deletion->name, fate_of(deletion));
 	}
 	if (!force && count_in(deletion, CTL_CLOSE_FAILED) != 0) {
 		refuse_open(call, deletion);
@@ -489,12 +526,23 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 	return true;
 }
 
+/* True if the request has failed only because the controller, or another request, was faster. */
+static bool was_finished(const struct ctl_http_call *call, struct deletion *deletion)
+{
+	if (!deletion->is_recorded || deletion->count == 0 ||
+	    ctl_http_flag(call->request, "dry_run") || count_listed(call, deletion) != 0)
+		return false;
+	ctl_http_answer_fini(call->answer);
+	deletion->count = 0;
+	return true;
+}
+
 #define DELETED(X)                                                                                 \
 	X(TEXT, log, "", deletion.name)                                                            \
 	X(FLAG, deleted, "Not in a dry run", !ctl_http_flag(call->request, "dry_run"))             \
 	X(FLAG, confirmed,                                                                         \
 	  "All partitions are closed, or would be: no node can acknowledge another append. Null: " \
-	  "the request was repeated, or the log was one of the configuration file",                \
+	  "the request was repeated or overtaken, or the log was one of the configuration file",   \
 	  deletion.count == 0 ? json_null() : json_boolean(warning == NULL), .none = true)         \
 	X(FLAG, unarchived, "The archive is on, and may lack the log's last records",              \
 	  deletion.is_unarchived, .optional = true)                                                \
@@ -515,8 +563,9 @@ void ctl_api_delete_log(const struct ctl_http_call *call)
 		return;
 	args = json_pack("{s:s}", "name", deletion.name);
 	/* A repeated request must close nothing: the name may belong to a new log by now. */
-	if ((repeated || close_partitions(call, args, &deletion)) &&
-	    ctl_api_command(call, "log.delete", json_incref(args), NULL)) {
+	if (((repeated || close_partitions(call, args, &deletion)) &&
+	     ctl_api_command(call, "log.delete", json_incref(args), NULL)) ||
+	    was_finished(call, &deletion)) {
 		char *warning = warning_of(&deletion);
 
 		call->answer->json = CTL_OBJECT(DELETED);

@@ -25,6 +25,7 @@ ctl_api_sources = files(
   'log_changes.c',
   'log_delete.c',
   'log_restore.c',
+  'log_settings.c',
   'log_trim.c',
   'logs.c',
   'members.c',

@@ -39,7 +39,7 @@ bool ctl_control_is_urgent(const void *state, const struct ctl_ledger_record *re
 		return strcmp(record->type, "log.seed") == 0;
 	if (log->partitions[0].group == WIRE_CONTROL_GROUP)
 		return false;
-	if (strcmp(record->type, "log.delete") == 0)
+	if (strcmp(record->type, "log.delete") == 0 || strcmp(record->type, "log.close") == 0)
 		return !wire_is_daemons_log(name);
 	return strcmp(record->type, "log.alter") == 0 &&
 	       (lowers(record->args, "retention_bytes", log->settings.retention_bytes) ||

@@ -155,6 +155,7 @@ static qr_ns advance(struct ctl_driver *driver, const struct ctl_picture *pictur
 		ctl_operations_forget(&driver->operations);
 	if (current && work.known) {
 		ctl_hosts_advance(&round, &driver->hosts);
+		ctl_deletions_advance(&round);
 		if (!work.runs)
 			ctl_widen_advance(&round);
 		if (driver->hosts.count != 0) /* its second look needs a new picture */

@@ -2,6 +2,7 @@
 
 ctl_operations_sources = files(
   'autopilot.c',
+  'deletions.c',
   'drain.c',
   'drain_left.c',
   'drain_place.c',

@@ -221,6 +221,10 @@ struct ctl_hosts {
 /** @param seen  at the look before; zeros again when somebody else was the controller. */
 void ctl_hosts_advance(const struct ctl_round *round, struct ctl_hosts *seen);
 
+/* ---- deletions.c ---- */
+
+void ctl_deletions_advance(const struct ctl_round *round);
+
 /* ---- widen.c ---- */
 
 /** Begin to add the replicas that the Kafka gateways' logs lack. No operation may be running. */

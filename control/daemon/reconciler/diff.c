@@ -231,11 +231,16 @@ uint64_t ctl_diff_layout_epoch(uint64_t version)
 	return version >> OFFSET_BITS;
 }
 
+uint64_t ctl_diff_layout_offset(uint64_t version)
+{
+	return version & (((uint64_t)1 << OFFSET_BITS) - 1);
+}
+
 uint64_t ctl_diff_layout_version(uint64_t seen, uint64_t next)
 {
 	uint64_t epoch = ctl_diff_layout_epoch(seen);
 
-	if (next < seen - (epoch << OFFSET_BITS))
+	if (next < ctl_diff_layout_offset(seen))
 		epoch++;
 	return epoch << OFFSET_BITS | next;
 }

@@ -71,6 +71,8 @@ char *ctl_diff_command(const struct ctl_diff *diff, uint32_t *done);
  */
 uint64_t ctl_diff_layout_version(uint64_t seen, uint64_t next);
 uint64_t ctl_diff_layout_epoch(uint64_t version);
+/** The next offset of the state that a layout of this version has matched. */
+uint64_t ctl_diff_layout_offset(uint64_t version);
 /** The lines of `layout set` for the logs that the state knows as deleted; to free(). */
 char *ctl_diff_print_deleted(const struct ctl_state *state);
 

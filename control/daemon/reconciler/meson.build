@@ -6,4 +6,5 @@ ctl_reconciler_sources = files(
   'missing.c',
   'read_back.c',
   'reconciler.c',
+  'spread.c',
 )

@@ -16,9 +16,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RECORDS_MAX 1024   /* of adoptions in one result, which bounds its memory */
-#define ADOPTED_MAX 1024   /* partitions of one record, which has at most 64 KiB */
-#define DAY_MS 86400000ull /* what a tombstone_age of 0 means */
+#define RECORDS_MAX 1024 /* of adoptions in one result, which bounds its memory */
+#define ADOPTED_MAX 1024 /* partitions of one record, which has at most 64 KiB */
 
 struct search {
 	const struct ctl_state *state;
@@ -47,41 +46,6 @@ static void put_settings(json_t *args, struct qr_log_settings settings, qr_group
 
 /* ---- settings ---- */
 
-/* A bound of 0 keeps everything. */
-static uint64_t wider_bound(uint64_t a, uint64_t b)
-{
-	return a == 0 || b == 0 ? 0 : qr_later(a, b);
-}
-
-/*
- * Two rows of one revision differ, so nothing tells which is newer. The result keeps every record
- * that either would keep. Settings that delete nothing stay as the node has them.
- */
-static struct qr_log_settings keep_more(struct qr_log_settings ours, struct qr_log_settings nodes)
-{
-	/* A command never returns a setting to the file, so a set value is the newer one. */
-	const struct qr_log_settings a = qr_settings_resolve(ours, &nodes);
-	const struct qr_log_settings b = qr_settings_resolve(nodes, &ours);
-	struct qr_log_settings merged = b;
-
-	merged.retention_bytes = wider_bound(a.retention_bytes, b.retention_bytes);
-	merged.retention_age_ms = wider_bound(a.retention_age_ms, b.retention_age_ms);
-	merged.local_bytes = wider_bound(a.local_bytes, b.local_bytes);
-	merged.local_age_ms = wider_bound(a.local_age_ms, b.local_age_ms);
-	merged.compact_after_ms = qr_later(a.compact_after_ms, b.compact_after_ms);
-	merged.archive_hold = qr_later(a.archive_hold, b.archive_hold);
-	if ((a.tombstone_age_ms != 0 ? a.tombstone_age_ms : DAY_MS) >
-	    (b.tombstone_age_ms != 0 ? b.tombstone_age_ms : DAY_MS))
-		merged.tombstone_age_ms = a.tombstone_age_ms;
-	if (a.compaction == b.compaction)
-		return merged;
-	merged.compaction = qr_earlier(a.compaction, b.compaction);
-	if (merged.compaction == QR_COMPACTION_OFF && /* that would end a suspended retention */
-	    qr_later(a.compaction, b.compaction) == QR_COMPACTION_ON)
-		merged.retention_bytes = merged.retention_age_ms = 0;
-	return merged;
-}
-
 static bool differ(const struct qr_log_settings *a, const struct qr_log_settings *b)
 {
 	return (qr_settings_diff(a, b) & QR_SET_ANY_TIME) != 0;
@@ -103,7 +67,8 @@ static void find_newer_settings(const struct search *search, const struct ctl_st
 		is_tied = is_tied && listed->log.revision == newest.revision;
 		store_roster_take_newer(&newest, &listed->log);
 		if (differ(&newest.settings, &listed->log.settings)) {
-			newest.settings = keep_more(newest.settings, listed->log.settings);
+			newest.settings =
+				qr_settings_keep_more(newest.settings, listed->log.settings);
 			is_tied = true;
 		}
 	}
@@ -119,26 +84,32 @@ static void find_newer_settings(const struct search *search, const struct ctl_st
 	add_record(search, "log.revise", args);
 }
 
-/* Before revisions the state wins, except where it leaves a setting to the file. */
+/*
+ * Before revisions, the state is known to be newer only if it has a command that came after the
+ * node's layout. Otherwise the control log may be an older one, and must not make the node keep less.
+ */
 static void find_commanded_settings(const struct search *search, const struct ctl_state_log *log)
 {
-	qr_group group = log->partitions[0].group;
-	const struct dp_log_view *listed = ctl_listing_find(search->node->listing, group);
+	const struct store_roster_log ours = ctl_diff_row(log, 0);
+	const struct dp_log_view *listed = ctl_listing_find(search->node->listing, ours.group);
 	struct qr_log_settings settings;
 	json_t *args;
 
 	if (listed == NULL || strcmp(listed->log.name, log->name) != 0)
 		return;
-	settings = qr_settings_resolve(log->settings, &listed->log.settings);
-	if (!differ(&settings, &log->settings))
+	settings = log->commanded > ctl_diff_layout_offset(search->node->layout)
+			   ? qr_settings_resolve(ours.settings, &listed->log.settings)
+			   : qr_settings_keep_more(listed->log.settings, ours.settings);
+	if (!differ(&settings, &ours.settings))
 		return;
-	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
-		if (qr_settings[row].when == QR_SET_ANY_TIME &&
-		    log->settings.values[row] != QR_AS_CONFIGURED)
-			settings.values[row] = QR_AS_CONFIGURED;
-	}
 	args = json_pack("{s:s}", "name", log->name);
-	put_settings(args, settings, group);
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		if (qr_settings[row].when != QR_SET_ANY_TIME ||
+		    settings.values[row] == ours.settings.values[row])
+			continue;
+		settings.values[row] = qr_earlier(settings.values[row], INT64_MAX);
+		ctl_json_set(args, qr_settings[row].name, ctl_json_setting(&settings, row));
+	}
 	add_record(search, "log.alter", args);
 }
 

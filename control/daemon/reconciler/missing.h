@@ -15,6 +15,7 @@ struct ctl_node_layout {
 	uint64_t timeline; /* for which it keeps records; 0: none */
 	int version;	   /* of the records that may be written */
 	bool is_newest;	   /* no peer has a layout of a higher version */
+	uint64_t layout;   /* the version of the node's layout */
 };
 
 struct ctl_missing {

@@ -8,6 +8,7 @@
  */
 #include "control/daemon/reconciler/read_back.h"
 
+#include "control/daemon/reconciler/spread.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
@@ -19,11 +20,33 @@
 #define FETCH_NS (5 * QR_SECOND)
 #define RETRY_NS (30 * QR_SECOND) /* after a refusal; each further try is a record */
 
-/* True if a layout of this version came from records that the state does not have. */
-static bool is_ahead(uint64_t layout, const struct ctl_state *state)
+/* The highest version among the layouts of the nodes that share this node's history. */
+static uint64_t newest_layout(const struct ctl_cluster *cluster, qr_node node)
 {
-	return ctl_diff_layout_epoch(ctl_diff_layout_version(layout, ctl_state_next(state))) !=
-	       ctl_diff_layout_epoch(layout);
+	const struct ctl_member *own = ctl_cluster_member(cluster, node);
+	uint64_t newest = 0;
+
+	for (uint32_t i = 0; own != NULL && i < cluster->member_count; i++) {
+		const struct ctl_member *peer = &cluster->members[i];
+
+		if (peer != own && !qr_nodes_has(own->foreign, peer->endpoint.node) &&
+		    !qr_nodes_has(peer->foreign, node))
+			newest = qr_later(newest, peer->delays.layout);
+	}
+	return newest;
+}
+
+/* A first revision replaces the settings of revision 0 on all nodes, not only on this one. */
+static bool may_revise_all(const struct ctl_cluster *cluster, const struct ctl_state *state)
+{
+	for (uint32_t i = 0; i < ctl_state_log_count(state); i++) {
+		const struct ctl_state_log *log = ctl_state_log(state, i);
+
+		if (ctl_state_log_lacks_revision(log) &&
+		    !ctl_spread_is_current(ctl_spread_find(cluster, log)))
+			return false;
+	}
+	return true;
 }
 
 static bool has_unknown_logs(const struct ctl_cluster *cluster, const struct ctl_state *state,
@@ -43,22 +66,23 @@ static bool has_unknown_logs(const struct ctl_cluster *cluster, const struct ctl
 
 /* Releases the picture. Leaves out the records that were tried, and notes why they were refused. */
 static struct ctl_missing find(struct ctl_read_back *read_back, const struct ctl_daemon *daemon,
-			       const struct ctl_picture *picture, struct ctl_node_layout node,
-			       uint64_t layout)
+			       const struct ctl_picture *picture, struct ctl_node_layout node)
 {
+	uint64_t newest = newest_layout(picture->cluster, daemon->node);
 	const struct ctl_state *state;
 	struct ctl_missing missing;
 
 	node.version = ctl_ledger_version(daemon->ledger);
 	node.cluster = picture->cluster;
-	node.is_newest = picture->cluster->version <= layout;
+	node.is_newest = newest <= node.layout;
 	state = ctl_ledger_lock(daemon->ledger);
 	missing = ctl_missing_find(state, &node);
+	missing.may_upgrade = missing.may_upgrade && may_revise_all(picture->cluster, state);
 	/*
 	 * A version would make an old timeline the newest, and adopting it turns the archive off.
 	 */
 	read_back->may_publish = node.is_newest ||
-				 (!is_ahead(picture->cluster->version, state) &&
+				 (ctl_diff_layout_offset(newest) <= ctl_state_next(state) &&
 				  json_array_size(missing.records) == 0 && !missing.lacks_timeline);
 	read_back->lacks_logs =
 		!node.is_newest && has_unknown_logs(picture->cluster, state, node.listing);
@@ -127,7 +151,7 @@ static bool is_quiet(const struct ctl_read_back *read_back, const struct ctl_dae
  * ask the nodes for a new picture only if the difference stays. Returns false if the log is silent.
  */
 static bool find_surely(struct ctl_read_back *read_back, const struct ctl_daemon *daemon,
-			struct ctl_node_layout node, uint64_t layout, struct ctl_missing *missing)
+			struct ctl_node_layout node, struct ctl_missing *missing)
 {
 	for (unsigned look = 0; look < 3 && (look == 0 || !is_quiet(read_back, daemon, missing));
 	     look++) {
@@ -141,7 +165,7 @@ static bool find_surely(struct ctl_read_back *read_back, const struct ctl_daemon
 			return false;
 		}
 		json_decref(missing->records);
-		*missing = find(read_back, daemon, picture, node, layout);
+		*missing = find(read_back, daemon, picture, node);
 	}
 	return true;
 }
@@ -167,7 +191,7 @@ static enum ctl_read_back_result act(struct ctl_read_back *read_back,
 		return write_all(read_back, daemon, missing->records) ? CTL_READ_BACK_WROTE
 								      : CTL_READ_BACK_WAITS;
 	}
-	/* An older control log cannot win by this record: the node has the same settings. */
+	/* An older control log cannot win by this record: the nodes have the same settings. */
 	if (missing->may_upgrade &&
 	    ctl_daemon_submit(daemon, "cluster.upgrade", json_object(), QR_SECOND, NULL) == QR_OK)
 		return CTL_READ_BACK_WROTE;
@@ -176,7 +200,7 @@ static enum ctl_read_back_result act(struct ctl_read_back *read_back,
 
 enum ctl_read_back_result ctl_read_back_advance(struct ctl_read_back *read_back,
 						const struct ctl_daemon *daemon,
-						struct ctl_node_layout node, uint64_t layout)
+						struct ctl_node_layout node)
 {
 	enum ctl_read_back_result result = CTL_READ_BACK_WAITS;
 	struct ctl_missing missing = {0};
@@ -185,25 +209,9 @@ enum ctl_read_back_result ctl_read_back_advance(struct ctl_read_back *read_back,
 		json_decref(read_back->tried);
 		read_back->tried = NULL;
 	}
-	if (find_surely(read_back, daemon, node, layout, &missing))
+	if (find_surely(read_back, daemon, node, &missing))
 		result = act(read_back, daemon, &missing);
 	(void)snprintf(read_back->obstacle, sizeof(read_back->obstacle), "%s", missing.obstacle);
 	json_decref(missing.records);
 	return result;
-}
-
-void ctl_read_back_without_node(const struct ctl_read_back *read_back,
-				const struct ctl_daemon *daemon)
-{
-	const struct ctl_picture *picture = ctl_watch_peek(daemon->watch);
-	const struct ctl_cluster *cluster = picture->cluster;
-	const struct ctl_state *state = ctl_ledger_lock(daemon->ledger);
-	bool is_complete = ctl_cluster_lists_all_logs(cluster) &&
-			   !is_ahead(cluster->version, state) &&
-			   !has_unknown_logs(cluster, state, &(struct ctl_listing){0});
-
-	ctl_ledger_unlock(daemon->ledger);
-	ctl_watch_release(daemon->watch, picture);
-	if (is_complete)
-		ctl_ledger_note_read_back(daemon->ledger, read_back->replacements, true);
 }

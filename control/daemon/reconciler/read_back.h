@@ -27,15 +27,9 @@ enum ctl_read_back_result {
 	CTL_READ_BACK_WAITS, /* for a peer's layout, or for the control log */
 };
 
-/**
- * @param node    without `cluster`, `version` and `is_newest`, which this call finds out.
- * @param layout  the version of the node's layout.
- */
+/** @param node  without `cluster`, `version` and `is_newest`, which this call finds out. */
 enum ctl_read_back_result ctl_read_back_advance(struct ctl_read_back *read_back,
 						const struct ctl_daemon *daemon,
-						struct ctl_node_layout node, uint64_t layout);
-/** The node does not run. End the wait if the other nodes show nothing that the state lacks. */
-void ctl_read_back_without_node(const struct ctl_read_back *read_back,
-				const struct ctl_daemon *daemon);
+						struct ctl_node_layout node);
 
 #endif

@@ -23,6 +23,7 @@
 #define TRY_AGAIN QR_SECOND
 #define FRESH QR_SECOND	      /* so long a comparison holds */
 #define NEWER (2 * QR_SECOND) /* for a picture, behind one that waits for a node that is away */
+#define LONG_WAIT (10 * QR_SECOND) /* of read-back, after which the status names it */
 #define PAGES_MAX QR_PARTITIONS_MAX
 #define NO_LAYOUT UINT64_MAX /* the node does not run */
 
@@ -33,6 +34,8 @@ struct ctl_reconciler {
 	struct store_roster_range *closed; /* the groups that the node has deleted, likewise */
 	uint32_t closed_count;
 	struct ctl_read_back read_back;
+	qr_ns unfinished_ns; /* since when read-back has been unfinished; 0: it is not */
+	enum wire_read_back reported;
 	bool has_corrected_peers;
 	bool has_changed_node; /* since the node last got a layout version */
 	char *deleted;	   /* the deleted logs that came with that version; NULL before the first */
@@ -183,10 +186,36 @@ static uint64_t ask_number(const struct ctl_reconciler *reconciler, const char *
 	return number;
 }
 
-/* The node passes this on, so that `quorate cluster upgrade` need not reach every daemon. */
+/* The node passes this on, so that `cluster upgrade` and `status` need not reach every daemon. */
 static void report_level(const struct ctl_reconciler *reconciler)
 {
-	free(ask(reconciler, "layout daemon %d", WIRE_LEVEL_NEWEST).answer);
+	free(ask(reconciler, "layout daemon %d %d", WIRE_LEVEL_NEWEST, reconciler->reported)
+		     .answer);
+}
+
+/* A wait counts only while the node runs, because the status names a stopped node anyway. */
+static void report_wait(struct ctl_reconciler *reconciler, bool has_node)
+{
+	enum wire_read_back wait = WIRE_READ_BACK_DONE;
+
+	if (ctl_ledger_awaits_read_back(reconciler->daemon->ledger)) {
+		wait = reconciler->read_back.lacks_logs ? WIRE_READ_BACK_LACKS_LOGS
+							: WIRE_READ_BACK_LASTS;
+	} else if (reconciler->read_back.obstacle[0] != '\0') {
+		wait = WIRE_READ_BACK_CONFLICTS;
+	}
+	if (wait == WIRE_READ_BACK_DONE || !has_node) {
+		reconciler->unfinished_ns = 0;
+	} else if (reconciler->unfinished_ns == 0) {
+		reconciler->unfinished_ns = ctl_clock_now();
+	}
+	if (reconciler->unfinished_ns == 0 ||
+	    ctl_clock_now() - reconciler->unfinished_ns < LONG_WAIT)
+		wait = WIRE_READ_BACK_DONE;
+	if (wait == reconciler->reported)
+		return;
+	reconciler->reported = wait;
+	report_level(reconciler);
 }
 
 /* What a comparison starts from. */
@@ -378,15 +407,15 @@ static enum ctl_read_back_result read_back(struct ctl_reconciler *reconciler,
 		.listing = &reconciler->listing,
 		.deleted = {reconciler->closed, reconciler->closed_count},
 		.timeline = ask_number(reconciler, "layout archive"),
+		.layout = baseline->layout,
 	};
 	enum ctl_read_back_result result;
 
 	*ret_timeline = node.timeline;
 	if (node.timeline == UINT64_MAX)
 		return CTL_READ_BACK_WAITS;
-	result = ctl_read_back_advance(&reconciler->read_back, reconciler->daemon, node,
-				       baseline->layout);
-	/* A new version tells the daemons without a node that the state is complete again. */
+	result = ctl_read_back_advance(&reconciler->read_back, reconciler->daemon, node);
+	/* A new version tells the other daemons that the state is complete again. */
 	reconciler->has_changed_node = reconciler->has_changed_node || result != CTL_READ_BACK_DONE;
 	return result;
 }
@@ -418,7 +447,6 @@ static bool prepare(struct ctl_reconciler *reconciler, const struct baseline *ba
 
 	if (!list(reconciler, health)) {
 		health->is_in_sync = false;
-		ctl_read_back_without_node(&reconciler->read_back, reconciler->daemon);
 		return true;
 	}
 	if (ask_number(reconciler, "layout") != baseline->layout)
@@ -432,10 +460,13 @@ static bool prepare(struct ctl_reconciler *reconciler, const struct baseline *ba
 		return true;
 	}
 	health->is_in_sync = false;
-	(void)snprintf(health->problem, sizeof(health->problem), "%s",
-		       result == CTL_READ_BACK_DONE
-			       ? "the control log is being read from its beginning"
-			       : "the daemon is reading the logs back from the nodes");
+	(void)snprintf(
+		health->problem, sizeof(health->problem), "%s",
+		result == CTL_READ_BACK_DONE ? "the control log is being read from its beginning"
+		: reconciler->read_back.lacks_logs
+			? "other nodes have logs that this one lacks: start their control daemons"
+			: "the daemon is reading the logs back from the nodes: wait, unless "
+			  "'quorate status' names a problem of the control log or its disks");
 	return true;
 }
 
@@ -543,6 +574,7 @@ static void *run(void *context)
 		baseline.layout = ask_number(reconciler, "layout");
 		next = is_current(reconciler, &baseline.next) ? reconcile(reconciler, &baseline)
 							      : TRY_AGAIN;
+		report_wait(reconciler, baseline.layout != NO_LAYOUT);
 		if (ctl_ledger_awaits_read_back(reconciler->daemon->ledger))
 			next = qr_earlier(next, TURN / 2); /* requests wait for it */
 		next += ctl_clock_now();

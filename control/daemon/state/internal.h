@@ -177,6 +177,7 @@ void ctl_state_log_seed(struct request *request);
 void ctl_state_log_alter(struct request *request);
 void ctl_state_log_revise(struct request *request);
 void ctl_state_log_grow(struct request *request);
+void ctl_state_log_close(struct request *request);
 void ctl_state_log_delete(struct request *request);
 void ctl_state_group_host(struct request *request);
 /** True if a new log may have this name, and `count` groups from `first` on. False: refused. */

@@ -30,6 +30,9 @@ static const char *check_log(const struct ctl_state *state, const struct ctl_sta
 		return "a log was created by a record that was applied";
 	if (log->revision != 0 && !state->has_revisions)
 		return "revisions begin with version 8";
+	if (log->closing_ms != 0 &&
+	    (!state->has_revisions || ctl_state_is_seed(log->partitions[0].group)))
+		return "only a created log is closed, and only from version 8 on";
 	if (log->partition_count == 0)
 		return "a log has partitions";
 	if (log->added_count >= (log->adopted ? log->partition_count : 1))

@@ -623,9 +623,12 @@ static bool is_control_log(const struct request *request, const struct ctl_state
 static void set_settings(const struct request *request, struct ctl_state_log *log,
 			 const struct qr_log_settings *settings)
 {
-	if (qr_settings_diff(&log->settings, settings) != 0)
-		ctl_state_raise_revision(request, log);
+	if (qr_settings_diff(&log->settings, settings) == 0)
+		return;
+	ctl_state_raise_revision(request, log);
 	log->settings = *settings;
+	if (strncmp(request->by, "node:", strlen("node:")) != 0) /* A daemon only reads back. */
+		log->commanded = request->offset + 1;
 }
 
 void ctl_state_log_alter(struct request *request)
@@ -689,7 +692,11 @@ void ctl_state_log_grow(struct request *request)
 		return;
 	before = log->partition_count;
 	settings = log->settings;
-	if (count < before) {
+	if (log->closing_ms != 0) { /* The controller may have found all partitions closed. */
+		(void)ctl_state_refuse(request->outcome, "being-deleted",
+				       "log '%s' is being deleted: create it again afterwards",
+				       log->name);
+	} else if (count < before) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
 				       "log '%s' has %u partitions, and partitions are never "
 				       "removed: give a higher number, or create another log",
@@ -698,8 +705,12 @@ void ctl_state_log_grow(struct request *request)
 		log = extend(request, log, count, first > least ? first : least);
 		if (log != NULL && log->adopted)
 			log->added_count += count - before;
-		if (log != NULL && qr_settings_diff(&log->settings, &settings) != 0)
-			ctl_state_raise_revision(request, log);
+		if (log != NULL) {
+			const struct qr_log_settings changed = log->settings;
+
+			log->settings = settings;
+			set_settings(request, log, &changed);
+		}
 	} else if (ctl_state_arguments(request, setting_fields, &settings) &&
 		   ctl_state_patch_properties(request, log)) {
 		set_settings(request, log, &settings);
@@ -716,28 +727,47 @@ void ctl_state_note_deleted(struct ctl_state *state, struct deleted deleted)
 	state->deleted[state->deleted_count++] = deleted;
 }
 
-void ctl_state_log_delete(struct request *request)
+/* Returns NULL after refusing the record. */
+static struct ctl_state_log *find_deletable(const struct request *request)
 {
-	struct ctl_state *state = request->state;
 	struct ctl_state_log *log = named(request);
 	qr_group meant = log != NULL ? log->partitions[0].group : 0;
 
 	if (log == NULL || is_control_log(request, log) || !READ(request, WHOLE, "group", &meant))
-		return;
+		return NULL;
 	if (meant != log->partitions[0].group) {
 		(void)ctl_state_refuse(request->outcome, "no-such-log",
 				       "log '%s' was deleted, and a new log has its name: see "
 				       "'quorate log list'",
 				       log->name);
-		return;
+		return NULL;
 	}
 	if (wire_is_daemons_log(log->name)) {
 		(void)ctl_state_refuse(request->outcome, "log-of-the-cluster",
 				       "log '%s' is the %s log, which stays: leave it to its "
 				       "retention",
 				       log->name, log->name + 1);
-		return;
+		return NULL;
 	}
+	return log;
+}
+
+/* From here on, the controller finishes the deletion if its request does not. */
+void ctl_state_log_close(struct request *request)
+{
+	struct ctl_state_log *log = find_deletable(request);
+
+	if (log != NULL && !ctl_state_is_seed(log->partitions[0].group))
+		log->closing_ms = qr_later(request->at_ms, 1);
+}
+
+void ctl_state_log_delete(struct request *request)
+{
+	struct ctl_state *state = request->state;
+	struct ctl_state_log *log = find_deletable(request);
+
+	if (log == NULL)
+		return;
 	ctl_state_operation_orphan(request, log->name);
 	ctl_state_autopilot_forget_log(request->state, log->name);
 	for (uint32_t first = 0, end = 1; first < log->partition_count; end++) {

@@ -1,6 +1,6 @@
 /*
  * A restored control log describes its source. The first record of the new history voids what was
- * true only there: where the nodes were, which operations ran, and who was logged in. A trial copy
+ * true only there: where the nodes were, which operations and deletions ran, and who was logged in. A trial copy
  * also leaves the archive to its source.
  */
 #include "control/daemon/state/archive.h"
@@ -52,6 +52,8 @@ void ctl_state_cluster_restore(struct request *request)
 		node->advertise = node->advertise_control = (struct ctl_address){0};
 		node->link = (struct qr_ip){{0}};
 	}
+	for (uint32_t i = 0; i < state->log_count; i++)
+		state->logs[i]->closing_ms = 0;
 	for (uint32_t i = 0; i < state->operation_count; i++) {
 		struct ctl_operation *operation = state->operations[i];
 

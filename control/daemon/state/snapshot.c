@@ -64,6 +64,7 @@ static const struct ctl_field log_fields[] = {
 	LOG(OBJECT, properties, .optional = true),
 	LOG(WHOLE, added_count, .optional = true),
 	LOG(WHOLE, revision, .optional = true),
+	LOG(WHOLE, closing_ms, .optional = true),
 	{0}};
 
 #define OPERATION(kind, name, ...) CTL_FIELD(kind, #name, struct ctl_operation, name, ##__VA_ARGS__)
@@ -194,6 +195,8 @@ static json_t *log_json(const struct ctl_state *state, uint32_t i)
 		ctl_json_set(object, "added_count", json_integer(state->made[i]->added_count));
 	if (state->made[i]->revision != 0)
 		ctl_json_set(object, "revision", ctl_json_whole(state->made[i]->revision));
+	if (state->made[i]->closing_ms != 0)
+		ctl_json_set(object, "closing_ms", ctl_json_whole(state->made[i]->closing_ms));
 	if (state->made[i]->properties != NULL)
 		ctl_json_set(object, "properties", json_deep_copy(state->made[i]->properties));
 	partitions = json_array();

@@ -78,8 +78,10 @@ struct ctl_state_log {
 	uint64_t revision;		 /* of the settings, as in storage/format/roster.h */
 	json_t *properties;		 /* texts by name, which no node sees; NULL: none */
 	uint64_t created;		 /* offset of the record */
-	bool adopted;			 /* it was there before this control log knew of it */
-	uint32_t added_count;		 /* its last partitions, which came after the adoption */
+	uint64_t closing_ms;		 /* when its deletion began, since 1970; 0: it has not */
+	uint64_t commanded; /* one past a caller's newest change of settings; 0 after a snapshot */
+	bool adopted;	    /* it was there before this control log knew of it */
+	uint32_t added_count; /* its last partitions, which came after the adoption */
 	uint32_t partition_count;
 	struct ctl_state_group partitions[]; /* their groups ascend */
 };

@@ -56,7 +56,10 @@ static int16_t explain(const struct kafka_task *task, const struct kafka_daemon_
 		{"body-too-large", KAFKA_POLICY_VIOLATION},
 		{"no-room", KAFKA_INVALID_REPLICATION_FACTOR},
 		{"too-many-partitions", KAFKA_INVALID_PARTITIONS},
+		{"being-deleted", KAFKA_REQUEST_TIMED_OUT},
 		{"not-closed", KAFKA_REQUEST_TIMED_OUT},
+		{"not-in-force", KAFKA_REQUEST_TIMED_OUT},
+		{"settings-unknown", KAFKA_REQUEST_TIMED_OUT},
 		{"not-trimmed", KAFKA_REQUEST_TIMED_OUT},
 		{"operation-runs", KAFKA_REQUEST_TIMED_OUT},
 	};

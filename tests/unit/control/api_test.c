@@ -207,7 +207,7 @@ static void force_spares_a_log_whose_verdicts_a_leaderless_partition_may_need(vo
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"b\", \"nodes\": [2]}"));
 	atomic_store(&fake.watch.busy, qr_nodes_of(1));
 	atomic_store(&fake.watch.away, qr_nodes_of(2));
-	expect_problem("DELETE /v1/logs/a?confirm=a&force=1", NULL, 409, "not-closed");
+	expect_problem("DELETE /v1/logs/a?confirm=a&force=1", NULL, 409, "being-deleted");
 	expect_problem("DELETE /v1/logs/b?confirm=b&unchecked=1", NULL, 409, "not-closed");
 	/* No node of this daemon lists its transactions. */
 	expect_problem("DELETE /v1/logs/b?confirm=b&force=1", NULL, 409, "not-closed");
@@ -257,7 +257,7 @@ static void a_deletion_needs_the_end_of_the_log_in_the_archive(void **state)
 	expect_problem("DELETE /v1/logs/a?confirm=a", NULL, 409, "not-archived");
 	assert_int_equal(atomic_load(&fake.watch.closed), 0);
 	atomic_store(&fake.watch.uploads, 1); /* It fails while the partitions close. */
-	expect_problem("DELETE /v1/logs/a?confirm=a", NULL, 409, "not-archived");
+	expect_problem("DELETE /v1/logs/a?confirm=a", NULL, 409, "being-deleted");
 	assert_int_equal(atomic_exchange(&fake.watch.closed, 0), 3);
 	atomic_store(&fake.watch.uploads, 2);
 	expect_deletion("DELETE /v1/logs/a?confirm=a", "", "true", 3);

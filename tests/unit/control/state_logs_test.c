@@ -508,6 +508,19 @@ static void a_log_of_the_configuration_is_known_from_when_it_is_changed(void **s
 		"log-of-the-file", "the daemons decide what it keeps");
 }
 
+static void a_deletion_lasts_until_a_restore(void **state)
+{
+	(void)state;
+	records.version = 8;
+	assert_true(records_apply(&records, "log.create", "'name':'a','placement':[[1]]").accepted);
+	expect_refused(records_apply(&records, "log.close", "'name':'a','group':65537"),
+		       "no-such-log", "a new log");
+	assert_true(records_apply(&records, "log.close", "'name':'a','group':65536").accepted);
+	assert_int_not_equal(ctl_state_find_log(records.state, "a")->closing_ms, 0);
+	assert_true(records_apply(&records, "cluster.restore", "'origin':'a1'").accepted);
+	assert_int_equal(ctl_state_find_log(records.state, "a")->closing_ms, 0);
+}
+
 static uint64_t begin_restore(void)
 {
 	return operation_of(
@@ -585,6 +598,7 @@ int main(void)
 		TEST(a_log_that_has_grown_is_adopted_whole_or_in_parts),
 		TEST(a_restored_log_exists_once_all_members_have_its_files),
 		TEST(a_restore_with_different_files_frees_its_name_and_deletes_its_groups),
+		TEST(a_deletion_lasts_until_a_restore),
 		TEST(retention_is_altered_one_or_both),
 		TEST(hosts_of_a_group_are_named_while_it_runs),
 		TEST(hosts_that_were_decided_on_too_long_ago_are_refused),

@@ -25,6 +25,7 @@ struct node {
 	struct store_roster_log logs[ROWS_MAX];
 	struct store_roster_range closed[ROWS_MAX];
 	bool is_behind;
+	uint64_t layout;
 };
 
 /* What the operator was told of a log. */
@@ -121,7 +122,8 @@ static struct ctl_missing find(const struct node *node)
 					       {node->closed, node->roster.closed_count},
 					       node->roster.timeline,
 					       world.version,
-					       !node->is_behind};
+					       !node->is_behind,
+					       node->layout};
 	struct ctl_missing missing = ctl_missing_find(world.state, &layout);
 
 	free(listing.logs);
@@ -187,6 +189,7 @@ static void apply_diff(struct node *node)
 		open_log(node, &diff.open[i]);
 	for (uint32_t i = 0; ctl_state_deleted(world.state, i, &range.first, &range.last); i++)
 		(void)store_roster_close_range(&node->roster, range);
+	node->layout = ctl_diff_layout_version(node->layout, diff.next);
 	ctl_diff_fini(&diff);
 	free(listing.logs);
 }
@@ -363,7 +366,6 @@ static void a_tie_keeps_what_either_side_keeps(void **context)
 		"'local_bytes':900,'tombstone_age_ms':5,'compaction':'with-retention'}");
 	row->settings = (struct qr_log_settings){
 		.retention_bytes = 1000, .retention_age_ms = 7, .local_bytes = 100};
-	assert_int_equal(read_back(world.nodes), 0);
 	world.version = 8;
 	reconcile(world.nodes);
 	assert_int_equal(row->revision, 1);
@@ -377,6 +379,29 @@ static void a_tie_keeps_what_either_side_keeps(void **context)
 	reconcile(world.nodes);
 	assert_int_equal(row->settings.compaction, QR_COMPACTION_OFF);
 	assert_int_equal(row->settings.retention_bytes, 0);
+}
+
+static void before_revisions_only_a_later_command_keeps_less(void **context)
+{
+	struct node *node = world.nodes;
+	json_t *older;
+
+	(void)context;
+	world.version = 7;
+	command("log.create", "{'name':'a','placement':[[1]],'retention_bytes':300}");
+	command("log.alter", "{'name':'a','retention_bytes':200}");
+	older = ctl_state_save(world.state);
+	command("log.alter", "{'name':'a','retention_bytes':900}");
+	reconcile(node);
+	replace_state(older);
+	json_decref(older);
+	for (unsigned i = 0; i < 5; i++) /* The state overtakes the node's layout. */
+		command("balance", "{'on':true}");
+	reconcile(node);
+	assert_int_equal(node->logs[0].settings.retention_bytes, 900);
+	command("log.alter", "{'name':'a','retention_bytes':100}");
+	reconcile(node);
+	assert_int_equal(node->logs[0].settings.retention_bytes, 100);
 }
 
 static void only_a_changed_log_of_the_file_is_read_back(void **context)
@@ -463,6 +488,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(losing_or_rewinding_the_control_log_changes_no_log),
 		TEST(a_tie_keeps_what_either_side_keeps),
+		TEST(before_revisions_only_a_later_command_keeps_less),
 		TEST(only_a_changed_log_of_the_file_is_read_back),
 		TEST(a_late_deletion_spares_a_namesake),
 		TEST(one_closed_partition_deletes_no_log),

@@ -1,0 +1,87 @@
+/*
+ * The two waits around a change of a log's settings (reconciler/spread.c). Owns nothing. If the
+ * daemon dies between them, the change takes effect all the same.
+ */
+#include "control/daemon/api/api.h"
+#include "control/daemon/reconciler/spread.h"
+#include "control/shared/base/clock.h"
+#include "control/shared/base/units.h"
+
+#include <poll.h>
+
+#define LOOK_AGAIN_MS 20 /* doubles, because a picture costs the nodes work for each partition */
+#define LOOK_AGAIN_MAX_MS 500
+
+static bool is_in_force(struct ctl_spread spread)
+{
+	return spread.lacking == 0;
+}
+
+/* Returns the last comparison, which is all zeros if the state lacks the log. */
+static struct ctl_spread await(const struct ctl_http_call *call, bool (*is_done)(struct ctl_spread))
+{
+	const struct ctl_daemon *daemon = call->daemon;
+	const struct ctl_picture *picture = ctl_watch_take(daemon->watch);
+	qr_ns until_ns = ctl_clock_now() + CTL_API_PATIENCE;
+
+	for (int pause_ms = LOOK_AGAIN_MS;;
+	     pause_ms = (int)qr_earlier(2 * (qr_ns)pause_ms, LOOK_AGAIN_MAX_MS)) {
+		const struct ctl_state_log *log = ctl_state_find_log(
+			ctl_ledger_lock(daemon->ledger), call->request->parts[0]);
+		const struct ctl_spread spread = log != NULL
+							 ? ctl_spread_find(picture->cluster, log)
+							 : (struct ctl_spread){0};
+
+		ctl_ledger_unlock(daemon->ledger);
+		ctl_watch_release(daemon->watch, picture);
+		if (is_done(spread) || ctl_clock_now() >= until_ns ||
+		    ctl_http_is_ending(call->request))
+			return spread;
+		(void)poll(NULL, 0, pause_ms);
+		picture = ctl_watch_next(daemon->watch, QR_SECOND);
+		if (picture == NULL)
+			picture = ctl_watch_take(daemon->watch);
+	}
+}
+
+static bool changes_settings(const struct ctl_http_call *call)
+{
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		if (json_object_get(call->request->body, qr_settings[row].name) != NULL)
+			return !ctl_http_flag(call->request, "dry_run");
+	}
+	return false;
+}
+
+bool ctl_api_may_revise(const struct ctl_http_call *call)
+{
+	struct ctl_spread spread;
+	bool is_repeated;
+
+	if (!changes_settings(call))
+		return true;
+	if (!ctl_api_may_submit(call) || !ctl_api_find_repeated(call, &is_repeated))
+		return false;
+	spread = is_repeated ? (struct ctl_spread){0} : await(call, ctl_spread_is_current);
+	return ctl_spread_is_current(spread) ||
+	       ctl_http_problem(call->answer, 409, "settings-unknown",
+				"start the node and its control daemon, and repeat the request",
+				"log '%s' was not changed: node %s may have newer settings than "
+				"the control log, which the change would replace",
+				call->request->parts[0],
+				ctl_units_nodes(spread.newer | spread.silent).text);
+}
+
+bool ctl_api_await_settings(const struct ctl_http_call *call)
+{
+	qr_nodes lacking = changes_settings(call) ? await(call, is_in_force).lacking : 0;
+
+	return lacking == 0 ||
+	       ctl_http_problem(
+		       call->answer, 409, "not-in-force",
+		       "start the node and its control daemon, which completes the change; "
+		       "repeat the request to check that",
+		       "the change of log '%s' is recorded, but NOT IN FORCE yet: node %s "
+		       "lacks it, and may still delete records by the old settings",
+		       call->request->parts[0], ctl_units_nodes(lacking).text);
+}
