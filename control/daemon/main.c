@@ -155,8 +155,8 @@ static enum qr_error run(const struct process *process)
 			return QR_BUSY;
 		}
 		ctl_history_follow(process->daemon.config, process->daemon.node);
-		ctl_announce_history(&process->daemon);
-		has_revoked = has_revoked || ctl_revoker_run(&process->daemon);
+		if (ctl_revoker_run(&process->daemon, &has_revoked))
+			ctl_announce_history(&process->daemon);
 		ctl_announce_names(&process->daemon);
 		ctl_expiry_watch(&expiry, &process->daemon);
 		has_announced = has_announced || ctl_announce_own_address(&process->daemon);

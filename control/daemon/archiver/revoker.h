@@ -4,7 +4,10 @@
 
 #include "control/daemon/runtime/daemon.h"
 
-/** Blocks. Returns true once it has finished a file; false if there is none, or it must retry. */
-bool ctl_revoker_run(const struct ctl_daemon *daemon);
+/**
+ * Blocks. Returns false while revocations may be pending, so `cluster.restore` must wait.
+ * @param has_revoked  false at first; set if a finished file cannot be removed.
+ */
+QR_MUST_USE bool ctl_revoker_run(const struct ctl_daemon *daemon, bool *has_revoked);
 
 #endif

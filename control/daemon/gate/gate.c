@@ -8,9 +8,11 @@
 #include "control/daemon/gate/internal.h"
 #include "control/daemon/gate/life.h"
 
+#include "control/daemon/state/archive.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/memo.h"
+#include "control/shared/cluster/history.h"
 #include "control/shared/token/issuers.h"
 
 #include "dataplane/keys/keys.h"
@@ -90,7 +92,11 @@ struct ctl_gate_standing ctl_gate_standing(struct ctl_gate *gate)
 	struct ctl_ledger_health health;
 	const struct ctl_state *state;
 	bool is_node_heard;
+	bool may_be_restored;
 
+	/* Only the history shows that a state is restored, and still lacks its revocations. */
+	if (!ctl_history_is_known())
+		ctl_history_follow(daemon->config, daemon->node);
 	ctl_ledger_get_health(daemon->ledger, &health);
 	state = ctl_ledger_lock(daemon->ledger);
 	standing.is_current =
@@ -99,12 +105,15 @@ struct ctl_gate_standing ctl_gate_standing(struct ctl_gate *gate)
 	standing.was_current = health.confirmed != 0 && ctl_state_later(state) == 0;
 	standing.mode = higher(daemon->config->security_mode,
 			       ctl_identity_policy(ctl_state_identity(state))->mode);
+	may_be_restored = !ctl_history_is_known() && ctl_state_archive(state) != NULL;
 	ctl_ledger_unlock(daemon->ledger);
 
 	(void)pthread_mutex_lock(&gate->lock);
 	standing.has_key = gate->ring.count > 0;
 	standing.mode = higher(standing.mode, gate->node_mode);
 	is_node_heard = is_recent(gate->node_heard);
+	if (may_be_restored && gate->node_heard == 0) /* The node has never run. */
+		standing.is_current = standing.was_current = false;
 	(void)pthread_mutex_unlock(&gate->lock);
 
 	if (standing.mode == SEAL_MODE_OFF) {

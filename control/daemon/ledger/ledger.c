@@ -88,7 +88,7 @@ static bool is_own(const struct ctl_ledger *ledger)
 	       (ledger->machine->is_own == NULL || ledger->machine->is_own(ledger->state));
 }
 
-enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout)
+static enum qr_error catch_up(struct ctl_ledger *ledger, qr_ns timeout, bool must_be_own)
 {
 	qr_ns until = ctl_clock_now() + timeout;
 	enum qr_error result = QR_OK;
@@ -110,12 +110,23 @@ enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout)
 	end = ledger->end;
 	if (ledger->tails_done < mine)
 		result = timeout_cause(ledger);
-	while (result == QR_OK && (!is_own(ledger) || ctl_ledger_next(ledger) < end)) {
+	while (result == QR_OK && ((must_be_own ? !is_own(ledger) : ledger->is_foreign) ||
+				   ctl_ledger_next(ledger) < end)) {
 		if (!ctl_ledger_await(ledger, until))
 			result = QR_TIMED_OUT;
 	}
 	(void)pthread_mutex_unlock(&ledger->lock);
 	return result;
+}
+
+enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout)
+{
+	return catch_up(ledger, timeout, true);
+}
+
+enum qr_error ctl_ledger_catch_up_restored(struct ctl_ledger *ledger, qr_ns timeout)
+{
+	return catch_up(ledger, timeout, false);
 }
 
 uint64_t ctl_ledger_young(struct ctl_ledger *ledger, qr_ns now)

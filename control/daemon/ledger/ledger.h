@@ -134,6 +134,8 @@ static inline uint32_t ctl_ledger_later(struct ctl_ledger *ledger)
  * Errors: QR_NO_QUORUM, QR_TIMED_OUT, QR_NOT_FOUND.
  */
 QR_MUST_USE enum qr_error ctl_ledger_catch_up(struct ctl_ledger *ledger, qr_ns timeout);
+/** Likewise, but also returns while a restored state still belongs to its source. */
+QR_MUST_USE enum qr_error ctl_ledger_catch_up_restored(struct ctl_ledger *ledger, qr_ns timeout);
 /** Wait until a record at or behind `offset` was applied. Errors: QR_TIMED_OUT. */
 QR_MUST_USE enum qr_error ctl_ledger_wait(struct ctl_ledger *ledger, uint64_t offset,
 					  qr_ns timeout);

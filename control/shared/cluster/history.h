@@ -8,7 +8,7 @@
 #include "consensus/base/history.h"
 #include "dataplane/config/config.h"
 
-/** Read the node's history anew, or keep the last one if that fails. One thread, now and then. */
+/** Read the node's history anew, or keep the last one if that fails. Any thread, now and then. */
 void ctl_history_follow(const struct dp_config *config, qr_node node);
 /** A node has reported its origin. That counts while the own node's is not known. Any thread. */
 void ctl_history_hear(uint64_t origin);
