@@ -59,6 +59,11 @@ ctl_api_handler ctl_api_delete_log;
 
 /* log_restore.c */
 ctl_api_handler ctl_api_restore_log;
+/**
+ * Create a log from restored files, once every member has found its own. False: in the answer.
+ * @param adoption  the arguments of a log.adopt; taken over.
+ */
+QR_MUST_USE bool ctl_api_adopt_placed(const struct ctl_http_call *call, json_t *adoption);
 extern const struct ctl_resource ctl_api_restore_plan;
 
 /* log_trim.c */

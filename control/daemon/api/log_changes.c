@@ -688,8 +688,8 @@ void ctl_api_create_log(const struct ctl_http_call *call)
 		args = make_arguments(call, &request);
 	}
 	placement = json_incref(json_object_get(args, "placement"));
-	if (args != NULL &&
-	    ctl_api_command(call, adopts ? "log.adopt" : "log.create", args, NULL)) {
+	if (args != NULL && (adopts ? ctl_api_adopt_placed(call, args)
+				    : ctl_api_command(call, "log.create", args, NULL))) {
 		if (ctl_http_flag(call->request, "dry_run")) {
 			call->answer->json = CTL_OBJECT(PLACEMENT);
 		} else {

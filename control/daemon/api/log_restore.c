@@ -152,7 +152,7 @@ static void warn(struct restore *restore, json_t *text)
 
 /**
  * Leave out the limits that could delete restored records at once. The records have aged since the
- * restored time. A log of the configuration file has its present limit of size, which may be lower.
+ * restored time. A limit of size from the present configuration file may be lower than it was.
  */
 static void lift_retention(struct restore *restore)
 {
@@ -164,7 +164,7 @@ static void lift_retention(struct restore *restore)
 			     ctl_units_exact_time(settings->retention_age_ms).text);
 		settings->retention_age_ms = 0;
 	}
-	if (settings->retention_bytes != 0 && restore->past.source < CTL_STATE_GROUP_FIRST) {
+	if (settings->retention_bytes != 0 && restore->past.has_later_section) {
 		ctl_heap_add(&options, " --retention-bytes %llu",
 			     (unsigned long long)settings->retention_bytes);
 		settings->retention_bytes = 0;
@@ -331,4 +331,61 @@ void ctl_api_restore_log(const struct ctl_http_call *call)
 	json_decref(restore.warnings);
 	json_decref(restore.timeline);
 	json_decref(restore.past.properties);
+}
+
+/* ---- files that an operator has placed ---- */
+
+/** Returns true once the operation has created its log. False: in the answer. */
+static bool await_log(const struct ctl_http_call *call, uint64_t id)
+{
+	struct ctl_ledger *ledger = call->daemon->ledger;
+	qr_ns until_ns = ctl_clock_now() + CTL_API_PATIENCE;
+	enum ctl_operation_state state;
+
+	do {
+		uint64_t next = ctl_ledger_applied(ledger);
+		const struct ctl_operation *operation =
+			ctl_state_find_operation(ctl_ledger_lock(ledger), id);
+
+		state = operation != NULL ? operation->state : CTL_OPERATION_DONE;
+		if (state != CTL_OPERATION_DONE && state != CTL_OPERATION_RUNNING) {
+			ctl_http_problem(call->answer, 409, "files-missing",
+					 "on each member, move the restored folders into the data "
+					 "directory, and run the control daemon; then repeat this",
+					 "the log was not created: %s", operation->text);
+		}
+		ctl_ledger_unlock(ledger);
+		if (state != CTL_OPERATION_RUNNING)
+			return state == CTL_OPERATION_DONE;
+		(void)!ctl_ledger_wait(ledger, next, QR_SECOND);
+	} while (ctl_clock_now() < until_ns);
+	return ctl_http_problem(
+		call->answer, 503, "undecided",
+		"start the control daemons of all members; 'quorate operation list' "
+		"shows the outcome",
+		"not every member has looked for its files yet");
+}
+
+bool ctl_api_adopt_placed(const struct ctl_http_call *call, json_t *adoption)
+{
+	const json_t *placement = json_object_get(adoption, "placement");
+	struct ctl_ledger_result result;
+	bool is_created;
+
+	if (ctl_http_flag(call->request, "dry_run") ||
+	    ctl_ledger_version(call->daemon->ledger) < CTL_STATE_VERSION_REVISIONS)
+		return ctl_api_command(call, "log.adopt", adoption, NULL);
+	if (!ctl_api_command(call, "log.restore",
+			     json_pack("{s:O, s:O*, s:I, s:O*, s:b, s:{}, s:s, s:o}", "log",
+				       json_object_get(adoption, "name"), "group",
+				       json_object_get(adoption, "group"), "partitions",
+				       (json_int_t)json_array_size(placement), "nodes",
+				       json_array_get(placement, 0), "placed", true, "source",
+				       "summary", "the log was created from its files", "settings",
+				       adoption),
+			     &result))
+		return false;
+	is_created = await_log(call, result.offset);
+	ctl_ledger_result_fini(&result);
+	return is_created;
 }

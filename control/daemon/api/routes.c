@@ -111,7 +111,7 @@ static const struct ctl_http_route routes[] = {
 	 TEXT("logs", ANSWERS(OBJECT(200, "Dry run: where its partitions would be", ctl_api_placement),
 		      MADE(201, "All its partitions have a leader", ctl_api_log),
 		      MADE(202, "It is in the control log, and accepts no appends yet: a partition had no leader within ten seconds, and its 'obstacle' says why. The nodes keep trying; GET /v1/logs/{log} shows when all partitions have a leader", ctl_api_log)),
-	      .problems = "bad-name log-exists no-such-log no-room number-taken too-many-partitions groups-exhausted",
+	      .problems = "bad-name log-exists no-such-log no-room number-taken too-many-partitions too-many-operations groups-exhausted files-missing",
 	      .header = "prefer")},
 	{ACTION(GET, "/v1/logs/{log}", NULL, "fresh?", "getLog", "A log"),
 	 ctl_api_get_log, CTL_RULE_LOG_SEE, TEXT("logs", ANSWERS(OBJECT(200, "The log", ctl_api_log)))},

@@ -148,18 +148,26 @@ static bool replay(const struct reading *reading, struct ctl_past_log *past)
 	return is_found;
 }
 
-/** A log of the configuration has the settings of its section, except those that were altered. */
+/**
+ * A log of the configuration has the settings of its section, except those that were altered.
+ * @param values  of that section at the time; NULL: the archive lacks them, so today's apply.
+ */
 static bool describe(const struct reading *reading, const struct dp_log_config *section,
-		     struct ctl_past_log *past)
+		     const json_t *values, struct ctl_past_log *past)
 {
 	uint32_t archived = past->partitions;
 	bool is_found = replay(reading, past);
 	bool is_configured = past->source < CTL_STATE_GROUP_FIRST;
 
 	for (unsigned row = 0; is_configured && row < QR_SETTING_COUNT; row++) {
+		uint64_t value = section != NULL ? section->settings.values[row] : 0;
+
+		if (values != NULL)
+			value = (uint64_t)json_integer_value(json_array_get(values, row));
 		if (!is_found || past->settings.values[row] == QR_AS_CONFIGURED)
-			past->settings.values[row] = section ? section->settings.values[row] : 0;
+			past->settings.values[row] = value;
 	}
+	past->has_later_section = is_configured && values == NULL;
 	if (!is_found && is_configured)
 		past->replicas = section != NULL ? qr_nodes_count(section->replicas) : 3;
 	past->settings.durability = WIRE_DURABLE_QUORUM;
@@ -217,7 +225,8 @@ enum qr_error ctl_past_find(const struct ctl_http_call *call, json_t *order, uin
 		error = QR_IO;
 	} else if (!ret_log->is_behind &&
 		   (ret_log->partitions == 0 ||
-		    !describe(&reading, dp_config_log(daemon->config, name), ret_log))) {
+		    !describe(&reading, dp_config_log(daemon->config, name),
+			      json_object_get(answer, "section"), ret_log))) {
 		error = QR_NOT_FOUND;
 	}
 	ret_log->replicas =

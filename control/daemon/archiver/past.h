@@ -9,6 +9,7 @@ struct ctl_past_log {
 	bool is_behind;	 /* the archive has not reached the time or the deletion; the rest is 0 */
 	bool is_deleted; /* the log ends at its deletion, and no time was given */
 	bool is_incomplete;
+	bool has_later_section; /* `settings` has values of the present configuration file */
 	uint64_t time_ns;
 	qr_group source; /* its first group */
 	uint32_t partitions;

@@ -327,6 +327,32 @@ static void run_job(struct job *job)
 	free(link);
 }
 
+/** An operator has moved the files. Without them, the node would found an empty log. */
+static void look_for_groups(const struct job *job)
+{
+	qr_node node = job->restorer->daemon->node;
+	json_t *text = NULL;
+
+	for (uint32_t p = 0; text == NULL && p < job->restore.count; p++) {
+		char *path = group_path(job->restorer->data, job->restore.first + p);
+
+		if (access(path, F_OK) != 0) {
+			text = json_sprintf(
+				"node %u has no folder group-%08x in its data directory "
+				"(%s)",
+				node, job->restore.first + p, strerrordesc_np(errno));
+		}
+		free(path);
+	}
+	if (text != NULL) {
+		submit(job, "operation.end",
+		       json_pack("{s:s, s:o}", "result", "failed", "text", text));
+	} else {
+		submit(job, "log.restored",
+		       json_pack("{s:i, s:i}", "node", node, "fingerprint", 0));
+	}
+}
+
 /* ---- the thread ---- */
 
 /** Find the oldest restore that waits for this node. The caller releases `ret_job->source`. */
@@ -374,7 +400,11 @@ static void *run(void *context)
 			continue;
 		job.staging = ctl_heap_print("%s/%u-%u", restorer->folder, job.restore.first,
 					     job.restore.count);
-		run_job(&job);
+		if (job.restore.is_placed) {
+			look_for_groups(&job);
+		} else {
+			run_job(&job);
+		}
 		free(job.staging);
 		json_decref(job.source);
 	}

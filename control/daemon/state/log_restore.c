@@ -2,7 +2,8 @@
  * A restore reserves a name and group numbers. Each member's daemon then puts the files into its
  * node's directory, and reports their fingerprint. The last report creates the log, so no node
  * opens it before all have the same files. Any other end marks the numbers as deleted, which lets
- * the members remove their files.
+ * the members remove their files. Files that an operator has placed keep their numbers instead, so
+ * that the request can be repeated.
  *
  * A report is a note of the operation, under the name "FINGERPRINT NODE".
  */
@@ -19,7 +20,8 @@ struct ctl_log_restore ctl_state_log_restore_of(const struct ctl_operation *oper
 {
 	struct ctl_log_restore restore = {
 		.first = (qr_group)ctl_json_number(operation->args, "group"),
-		.count = (uint32_t)ctl_json_number(operation->args, "partitions")};
+		.count = (uint32_t)ctl_json_number(operation->args, "partitions"),
+		.is_placed = json_is_true(json_object_get(operation->args, "placed"))};
 	const char *name;
 	json_t *node;
 
@@ -66,7 +68,26 @@ void ctl_state_log_restore_abandon(struct ctl_state *state, const struct ctl_ope
 	const struct ctl_log_restore restore = ctl_state_log_restore_of(operation);
 
 	QR_ASSERT(ctl_state_log_restore_is_sound(state, operation)); /* No log has these groups. */
-	ctl_state_note_deleted(state, (struct deleted){restore.first, restore.count});
+	if (!restore.is_placed)
+		ctl_state_note_deleted(state, (struct deleted){restore.first, restore.count});
+}
+
+/** Placed files cannot take other numbers. */
+static bool are_unused(const struct request *request, qr_group first, uint32_t count)
+{
+	bool is_used = ctl_state_is_seed(first) ||
+		       ctl_state_is_reserved(request->state, first, first + count - 1);
+	uint32_t partition;
+
+	for (uint32_t p = 0; !is_used && p < count; p++) {
+		is_used = ctl_state_is_deleted(request->state, first + p) ||
+			  ctl_state_find_group(request->state, first + p, &partition) != NULL;
+	}
+	return !is_used ||
+	       ctl_state_refuse(request->outcome, "number-taken",
+				"a log has or had one of the groups from %u on: restore "
+				"the files again, with a higher --first-group",
+				first);
 }
 
 void ctl_state_log_restore(struct request *request)
@@ -77,9 +98,11 @@ void ctl_state_log_restore(struct request *request)
 	uint32_t count = 0;
 	qr_nodes nodes = 0;
 	qr_group first = 0;
+	bool is_placed = false;
 
-	if (!READ(request, TEXT, "log", &name) || !READ(request, WHOLE, "group", &first) ||
-	    !READ(request, WHOLE, "partitions", &count) || !READ(request, NODES, "nodes", &nodes))
+	if (!READ(request, FLAG, "placed", &is_placed) || !READ(request, TEXT, "log", &name) ||
+	    !READ(request, WHOLE, "group", &first) || !READ(request, WHOLE, "partitions", &count) ||
+	    !READ(request, NODES, "nodes", &nodes))
 		return;
 	if (nodes == 0 || qr_nodes_count(nodes) > QR_VOTERS_MAX) {
 		(void)ctl_state_refuse(request->outcome, "bad-argument",
@@ -87,15 +110,17 @@ void ctl_state_log_restore(struct request *request)
 				       QR_VOTERS_MAX);
 		return;
 	}
-	first = (qr_group)qr_later(first, state->group_next);
-	operation = ctl_state_can_add_log(request, name, count, first)
+	if (!is_placed)
+		first = (qr_group)qr_later(first, state->group_next);
+	operation = ctl_state_can_add_log(request, name, count, first) &&
+				    (!is_placed || are_unused(request, first, count))
 			    ? ctl_state_operation_begin(request, CTL_OPERATION_RESTORE)
 			    : NULL;
 	if (operation == NULL)
 		return;
 	memcpy(operation->log, name, strlen(name) + 1);
 	ctl_json_set((json_t *)operation->args, "group", ctl_json_whole(first));
-	state->group_next = first + count;
+	state->group_next = (qr_group)qr_later(state->group_next, first + count);
 }
 
 /** The arguments of the log.adopt that ends the restore. */

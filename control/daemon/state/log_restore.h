@@ -9,6 +9,7 @@ struct ctl_log_restore {
 	uint32_t count;
 	qr_nodes nodes;	  /* its members */
 	qr_nodes pending; /* those that have not reported their files yet */
+	bool is_placed;	  /* an operator puts the files there, so the daemons only look for them */
 };
 
 /** @param operation  of the kind CTL_OPERATION_RESTORE. */

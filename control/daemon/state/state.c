@@ -146,6 +146,7 @@ static const struct {
 	{ctl_state_node_admit, "group", CTL_STATE_VERSION_REUSE},
 	{ctl_state_log_adopt, "revision", CTL_STATE_VERSION_REVISIONS},
 	{ctl_state_cluster_restore, "revoke", CTL_STATE_VERSION_REVISIONS},
+	{ctl_state_log_restore, "placed", CTL_STATE_VERSION_REVISIONS},
 	{ctl_state_log_delete, "group", CTL_STATE_VERSION_REVISIONS},
 };
 
