@@ -10,8 +10,10 @@
 #include "control/recovery/backup/members.h"
 #include "control/recovery/order.h"
 #include "control/recovery/restore/plan.h"
+#include "storage/io/section.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -114,6 +116,38 @@ static enum qr_error print_records(void *context, struct store_backup_item *item
 	return QR_OK;
 }
 
+static bool find_section(const struct archive_buffer *layout, struct qr_log_settings *ret_settings)
+{
+	struct store_backup_item item;
+	bool is_found;
+	char *text;
+
+	if (layout->size_bytes == 0 || store_backup_decode(layout->data, &item) != QR_OK)
+		return false;
+	text = strndup((char *)layout->data + STORE_BACKUP_BLOCK_BYTES + item.layout.roster_bytes,
+		       item.layout.sections_bytes);
+	is_found =
+		text != NULL && store_section_find_settings(text, first_row()->group, ret_settings);
+	free(text);
+	return is_found;
+}
+
+/** The values of the log's section at the time; NULL if the points around it differ or lack them. */
+static json_t *describe_section(void)
+{
+	struct qr_log_settings after;
+	struct qr_log_settings before;
+	json_t *values;
+
+	if (!find_section(&plan.layout_after, &after) ||
+	    (find_section(&plan.layout_before, &before) && qr_settings_diff(&before, &after) != 0))
+		return NULL;
+	values = json_array();
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++)
+		(void)json_array_append_new(values, json_integer((json_int_t)after.values[row]));
+	return values;
+}
+
 static enum qr_error print_control_log(uint64_t time_ns)
 {
 	static struct tool_options wanted;
@@ -187,11 +221,11 @@ int tool_one_log_plan(const struct tool_options *unused)
 	voters = count_voters();
 	is_deleted = options.at_ns == 0 && first_row()->deleted_ns != 0;
 	time_ns = is_deleted ? first_row()->deleted_ns : plan.time_ns;
-	return answer(json_pack("{s:b, s:b, s:I, s:I, s:I, s:I, s:i}", "is_incomplete",
+	return answer(json_pack("{s:b, s:b, s:I, s:I, s:I, s:I, s:i, s:o*}", "is_incomplete",
 				is_incomplete, "is_deleted", is_deleted, "time_ns",
 				(json_int_t)time_ns, "source", (json_int_t)first_row()->group,
 				"partitions", partitions, "records", (json_int_t)records, "voters",
-				voters),
+				voters, "section", describe_section()),
 		      print_control_log(qr_later(time_ns, plan.history->newest.oldest_ns)));
 }
 

@@ -10,6 +10,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 
 	if (archive_point_decode((struct qr_span){data, size_bytes}, &point) == QR_OK) {
 		archive_point_encode(&point, &bytes);
+		archive_point_add_layout((struct qr_span){data + size_bytes - point.layout_bytes,
+							  point.layout_bytes},
+					 &bytes);
 		QR_ASSERT(bytes.size_bytes == size_bytes &&
 			  memcmp(bytes.data, data, size_bytes) == 0);
 		for (uint32_t r = 0; r < archive_point_count(&point); r++) {

@@ -15,7 +15,8 @@ import buckets
 import tap
 import transacting
 from cluster import new_key, wait_for, wait_for_data
-from restoring import BANK, connect, fingerprint, pad, read, rebuild, restore, source, transfer
+from keys import serves_strangers
+from restoring import BANK, connect, fingerprint, pad, read, rebuild, restore, source, transfer, wipe
 from tap import check, equal
 
 os.environ.update(AWS_ACCESS_KEY_ID=buckets.KEY_ID, AWS_SECRET_ACCESS_KEY=buckets.SECRET)
@@ -93,9 +94,13 @@ def one_log():
       folder = f"{nodes.directory}/rescued-{node}"
       said = nodes.quorate_log("restore", *source(archive), *options, "--log", "credits", "--members", "2,3", folder, "--node", str(node))
       options = re.search("every node: (.*)", said)[1].split()
+      create = re.search("quorate (log create .*)", said)[1].replace("NAME", "credits").replace("MEMBERS", "2,3").split()
+      if node == 3:
+        early = nodes.quorate(*create, check=False)
+        check(early.returncode == 1 and b"node 3 has no folder" in early.stderr, f"before the last move: {early}")
       for group in glob.glob(f"{folder}/group-*"):
         shutil.move(group, nodes.data(node))
-    nodes.quorate(*re.search("quorate (log create .*)", said)[1].replace("NAME", "credits").replace("MEMBERS", "2,3").split())
+    nodes.quorate(*create)
     wait_readable(nodes, "credits")
     wait_for_data(lambda: records() == before, 60, "the same records")
     equal(nodes.quorate("read", "credits", "--consumer-group", "readers").stdout, b"unread\n", "the group's records")
@@ -272,4 +277,79 @@ def revocations():
     equal(names("user"), {"stays"}, "the users after a second restore")
 
 
-tap.run([before_mistakes, revocations, one_log, nothing_silent])
+def no_early_access():
+  """No daemon admits a client that was deleted later, not even that of a node which was not restored"""
+  with archiving.running() as (nodes, daemons, archive):
+    def token_status(node):
+      return daemons.api(node).ask("post", "/oauth/token", form, {"Content-Type": "application/x-www-form-urlencoded"}).status
+
+    secret = json.loads(nodes.quorate("client", "create", "leaked", "--role", "reader", "-o", "json").stdout)["secret"]
+    form = f"grant_type=client_credentials&client_id=leaked&client_secret={secret}".encode()
+    archive.enable()
+    moment = archive.wait_restorable()
+    equal(token_status(3), 200, "the status before the deletion")
+    nodes.quorate("client", "delete", "leaked", "--yes")
+    nodes.quorate("auth", "enable", "--yes")
+    archive.wait_restorable()
+    daemons.close()
+    nodes.kill_all()
+    for node in (1, 2):
+      check("'required' was set later" in restore(nodes, *source(archive, moment), node=node), "the later mode is not named")
+    wipe(nodes, 3)
+    nodes.start(1, 2)
+    daemons.start(3)
+    equal({token_status(3) for _ in range(2)}, {503}, "the answers beside a node that has not run")
+    nodes.start(3)
+    wait_for(lambda: check(token_status(3) == 503, "an early answer") or "only the restored nodes" in daemons.output(3), 60, "the daemon names the cause")
+    daemons.start(1)
+    equal(wait_for(lambda: {token_status(node) for node in (1, 3)} - {503}, 60, "the daemons judge credentials"), {401}, "their first answers")
+    check(not serves_strangers(nodes, 1), "the restored node is open")
+
+
+def recover_with(nodes, edit, *arguments):
+  """Returns the status and the output of node 1's recovery with an edited copy of the configuration."""
+  file = pathlib.Path(nodes.directory, "edited.ini")
+  file.write_text(pathlib.Path(nodes.config).read_text().replace(*edit))
+  done = nodes.quorate("recover", *arguments, "--node", "1", "--config", str(file), check=False)
+  return done.returncode, (done.stdout + done.stderr).decode()
+
+
+def settings_travel():
+  """Names and settings come back with the archive, a file that keeps less is refused, and later changes stay undone"""
+  with archiving.running(nodes=1, logs=("debits:retention_bytes=64M",)) as (nodes, daemons, archive):
+    nodes.quorate("log", "create", "orders")
+    for log in ("orders", "debits"):
+      for _ in range(4):
+        nodes.quorate("append", log, input=b"0" * 20000 + b"\n")
+    archive.enable(interval="200ms")
+    quiet = archive.wait_restorable(time.time() + 4)
+    archive.wait_restorable()
+    plan = nodes.quorate("log", "restore", "debits", "--as", "copy", "--at", f"@{quiet}", "--dry-run", "-o", "json")
+    equal(json.loads(plan.stdout)["settings"]["retention_bytes"], 64 << 20, "the retention of a restored section")
+    archive.enable(interval="1h")
+    busy = time.time()
+    nodes.quorate("log", "alter", "orders", "--retention-bytes", "1K")
+    nodes.quorate("log", "create", "later")
+    archive.enable(interval="200ms")
+    archive.wait_restorable()
+    for path in glob.glob(f"{nodes.data(1)}/formats*"):  # Without a confirmed level, points are like those of 0.5.0.
+      os.unlink(path)
+    unconfirmed = archive.wait_restorable(time.time() + 2)
+    daemons.close()
+    nodes.kill_all()
+    for moment, limit, text in ((quiet, "1M", "It had retention_bytes = 67108864"), (unconfirmed, "1M", None), (unconfirmed, "16K", "at once")):
+      status, said = recover_with(nodes, ("64M", limit), *source(archive, moment), "--dry-run")
+      check(status == 0 if text is None else status == 1 and text in said, said)
+    advised = re.search(r"retention_bytes = (\d+)", said)[1]
+    equal(recover_with(nodes, ("64M", advised), *source(archive, unconfirmed), "--dry-run")[0], 0, "the status after the advice")
+    rebuild(nodes, daemons, *source(archive, quiet))
+    wait_readable(nodes, "orders")
+    equal(len(nodes.quorate("read", "orders").stdout.split()), 4, "the records without a daemon")
+    rebuild(nodes, daemons, *source(archive, busy))
+    daemons.start()
+    nodes.wait_healthy()
+    equal(daemons.api(1).get("/v1/logs/orders?fresh=1")["retention_bytes"], 0, "the retention")
+    check(b"later" not in nodes.quorate("log", "list").stdout, "a later log exists")
+
+
+tap.run([before_mistakes, settings_travel, no_early_access, revocations, one_log, nothing_silent])

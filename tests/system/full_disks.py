@@ -144,8 +144,8 @@ def archive_outage(_):
       nodes.quorate("append", log, input=orders)
     during_s = time.time()
     disk.fill(16 * MIB)
-    for _ in range(12):
-      check(appends(nodes, "clicks", orders), "appends wait for the archive")
+    for log in ["clicks"] * 12 + ["late"] * 4:
+      check(appends(nodes, log, orders), "appends wait for the archive")
     check(nodes.quorate("read", "orders").stdout == orders, "records that await offloading are gone")
     check(os.path.exists(f"{nodes.data(1)}/group-{nodes.group('ledger')['group']:08x}/{0:016x}.seg"), "a log that always waits has lost its start")
 
@@ -159,6 +159,7 @@ def archive_outage(_):
     check(during_s * 1000 < status["oldest_ms"] <= status["newest_ms"], f"the advertised times are {status}")
     equal([restores(moment_s) for moment_s in (before_s, during_s, status["oldest_ms"] / 1000, status["newest_ms"] / 1000)], [True, False, True, True],
           "whether the times before, during and after the outage restore")
+    check(not restores(during_s, "--log", "late"), "a log that began in the outage restores without its records of that time")
     check(restores(during_s, "--log", "orders"), "a log without a gap does not restore by itself")
     check("GAP" in str(nodes.quorate_log("archive", "verify", *access)), "verify hides the gap")
     nodes.wait_healthy()

@@ -5,6 +5,10 @@
 #include "control/recovery/archive/point.h"
 
 #include "consensus/base/search.h"
+#include "storage/format/backup.h"
+
+#define LAYOUT_MARK "\xff\xff\xff\xff" /* in the place of a row's group, which is always lower */
+#define MARK_BYTES 4
 
 /* clang-format off */
 #define POINT_FIELDS(X) \
@@ -118,6 +122,24 @@ void archive_point_encode(const struct archive_point *point, struct archive_buff
 	out->size_bytes += qr_writer_size(&writer);
 }
 
+void archive_point_add_layout(struct qr_span layout, struct archive_buffer *encoded)
+{
+	archive_buffer_add(encoded, LAYOUT_MARK, layout.size_bytes != 0 ? MARK_BYTES : 0);
+	archive_buffer_add(encoded, layout.data, layout.size_bytes);
+}
+
+/** True if the rest of a point is the mark and one whole layout item. */
+static bool is_layout(const uint8_t *rest, size_t size_bytes)
+{
+	struct store_backup_item item;
+
+	return size_bytes >= MARK_BYTES + STORE_BACKUP_BLOCK_BYTES &&
+	       memcmp(rest, LAYOUT_MARK, MARK_BYTES) == 0 &&
+	       store_backup_decode(rest + MARK_BYTES, &item) == QR_OK &&
+	       item.kind == STORE_BACKUP_LAYOUT &&
+	       size_bytes == MARK_BYTES + (size_t)item.blocks * STORE_BACKUP_BLOCK_BYTES;
+}
+
 static bool is_sound(const struct archive_row *row)
 {
 	return row->base.index <= row->volumes.index && row->volumes.index <= row->end.index &&
@@ -130,11 +152,15 @@ enum qr_error archive_point_decode(struct qr_span bytes, struct archive_point *p
 	uint64_t next_group = 0;
 
 	POINT_FIELDS(READ_POINT)
-	point->rows.size_bytes = 0;
+	point->rows.size_bytes = point->layout_bytes = 0;
 	while (!reader.failed && qr_reader_left(&reader) != 0) {
 		struct archive_row row = {0};
 		const uint8_t *name;
 
+		if (is_layout(reader.at, qr_reader_left(&reader))) {
+			point->layout_bytes = qr_reader_left(&reader) - MARK_BYTES;
+			break;
+		}
 		ROW_FIELDS(READ_ROW)
 		name = qr_read_bytes(&reader, QR_NAME_MAX);
 		if (reader.failed || row.group < next_group || !is_sound(&row))

@@ -59,6 +59,7 @@ struct archive_point {
 	uint64_t oldest_ns;	    /* earlier times have left the restore window */
 	uint64_t silent;	    /* a silent timeline whose pins hold back deletions, or 0 */
 	struct archive_buffer rows; /* of struct archive_row, ascending by group */
+	size_t layout_bytes; /* the decoded bytes end with a backup's layout item; 0: with a row */
 };
 
 static inline uint32_t archive_point_count(const struct archive_point *point)
@@ -80,7 +81,10 @@ uint64_t archive_point_time(const struct archive_point *point);
 /** Add what the report knows of the point's own groups. */
 void archive_point_merge(struct archive_point *point, const struct archive_point *report);
 
+/** Writes no layout. */
 void archive_point_encode(const struct archive_point *point, struct archive_buffer *out);
+/** Append a backup's layout item, unless that is empty. Releases up to 0.5.0 refuse the result. */
+void archive_point_add_layout(struct qr_span layout, struct archive_buffer *encoded);
 /** Replace the point's content. Errors: QR_MALFORMED. */
 QR_MUST_USE enum qr_error archive_point_decode(struct qr_span bytes, struct archive_point *point);
 

@@ -67,8 +67,8 @@ static void add_sections(struct archive_buffer *body, int folder)
 	(void)close(fd);
 }
 
-void tool_layout_write(struct tool_output *output, const struct tool_directory *directory,
-		       bool (*is_wanted)(const void *context, qr_group group), const void *context)
+void tool_layout_encode(const struct tool_directory *directory, tool_layout_filter *is_wanted,
+			const void *context, struct archive_buffer *out)
 {
 	int folder = directory->directory.fd;
 	struct store_backup_layout layout = {directory->identity.cluster,
@@ -93,7 +93,7 @@ void tool_layout_write(struct tool_output *output, const struct tool_directory *
 			      directory->path);
 	}
 	for (uint32_t l = 0; l < roster->log_count; l++) {
-		if (is_wanted(context, roster->logs[l].group))
+		if (is_wanted == NULL || is_wanted(context, roster->logs[l].group))
 			roster->logs[wanted_count++] = roster->logs[l];
 	}
 	roster->log_count = wanted_count;
@@ -108,9 +108,19 @@ void tool_layout_write(struct tool_output *output, const struct tool_directory *
 	layout.sections_bytes = (uint32_t)body.size_bytes - layout.roster_bytes;
 	layout.body_crc = qr_crc32c(0, body.data, body.size_bytes);
 	store_backup_layout_encode(block, &layout);
-	tool_output_write(output, (struct qr_span){block, sizeof(block)});
+	archive_buffer_add(out, block, sizeof(block));
 	memset(archive_buffer_reserve(&body, sizeof(block)), 0, sizeof(block));
-	for (size_t at = 0; at < body.size_bytes; at += sizeof(block))
-		tool_output_write(output, (struct qr_span){body.data + at, sizeof(block)});
+	archive_buffer_add(out, body.data, qr_blocks_for(body.size_bytes) * sizeof(block));
 	archive_buffer_fini(&body);
+}
+
+void tool_layout_write(struct tool_output *output, const struct tool_directory *directory,
+		       tool_layout_filter *is_wanted, const void *context)
+{
+	struct archive_buffer item = {0};
+
+	tool_layout_encode(directory, is_wanted, context, &item);
+	for (size_t at = 0; at < item.size_bytes; at += QR_BLOCK_BYTES)
+		tool_output_write(output, (struct qr_span){item.data + at, QR_BLOCK_BYTES});
+	archive_buffer_fini(&item);
 }

@@ -97,6 +97,68 @@ enum qr_error tool_restore_clear(struct restore *restore)
 				     &restore->problem);
 }
 
+/* ---- the layout ---- */
+
+/** Replace the restore's layout by a point's. An empty item leaves none. */
+static enum qr_error take_layout(struct restore *restore, const struct archive_buffer *bytes)
+{
+	struct store_backup_item item;
+
+	archive_buffer_fini(&restore->layout.sections);
+	restore->layout = (struct tool_layout){0};
+	if (bytes->size_bytes == 0 || store_backup_decode(bytes->data, &item) != QR_OK)
+		return QR_OK;
+	return tool_restore_take(restore, &item, bytes->data);
+}
+
+static bool is_restored(const struct tool_planned *log)
+{
+	return log != NULL && !log->is_deleted && log->kept.index != 0;
+}
+
+/** True if no log was created, altered or deleted between the plan's time and the roster's. */
+static bool is_roster_of_time(const struct tool_plan *plan, const struct store_roster *roster)
+{
+	/* Revisions are times, and a point with a layout shows that the cluster had them. */
+	bool is_same = plan->layout_before.size_bytes != 0;
+
+	for (uint32_t l = 0; l < roster->log_count; l++) {
+		is_same &= roster->logs[l].revision <= (plan->time_ns - TOOL_LAG_NS) / QR_MS &&
+			   is_restored(tool_plan_find(plan, roster->logs[l].group));
+	}
+	TOOL_EACH (const struct tool_planned, log, plan->logs) {
+		is_same &= log->row.group < QR_CREATED_FIRST || !is_restored(log) ||
+			   store_roster_log_of(roster, log->row.group) != NULL;
+	}
+	return is_same;
+}
+
+/**
+ * The time lies between two points, so the configuration must suit the layouts of both. A later
+ * deletion or revision would win against the restored control log. Such a roster therefore only
+ * serves the check, and the daemons name the logs instead.
+ */
+static enum qr_error read_layout(struct restore *restore)
+{
+	const struct tool_plan *plan = &restore->plan;
+	const struct archive_buffer *before = &plan->layout_before;
+	const struct archive_buffer *after = &plan->layout_after;
+	enum qr_error error = QR_OK;
+
+	if (restore->options->log != NULL || restore->options->group_given)
+		return QR_OK;
+	tool_names_init_from(&restore->names, &restore->layout.roster, restore->cluster);
+	if (before->size_bytes != 0 &&
+	    (before->size_bytes != after->size_bytes ||
+	     memcmp(before->data, after->data, before->size_bytes) != 0) &&
+	    (error = take_layout(restore, before)) == QR_OK)
+		error = tool_layout_check_file(restore);
+	if (error == QR_OK)
+		error = take_layout(restore, after);
+	restore->layout.has_roster &= is_roster_of_time(plan, &restore->layout.roster);
+	return error;
+}
+
 /* ---- reading ---- */
 
 /** A founder needs the log even if it has left, or it might found the log again. */
@@ -176,6 +238,8 @@ enum qr_error tool_archived_read(struct restore *restore, const char *folder)
 		error = tool_restore_clear(restore);
 	if (error == QR_OK)
 		error = tool_replay(plan);
+	if (error == QR_OK)
+		error = read_layout(restore);
 	if (error == QR_OK)
 		error = tool_revocations_collect(restore);
 	if (error == QR_OK && restore->whole.cut.is_settled)

@@ -126,7 +126,7 @@ void tool_hosts_place(struct restore *restore)
 	}
 	for (const struct copy *copy = restore->copies; copy != restore->copies + restore->count;
 	     copy++) {
-		if (copy->is_discarded && copy->group >= QR_CREATED_FIRST &&
+		if (copy->is_deleted && copy->group >= QR_CREATED_FIRST &&
 		    copy->group != UINT32_MAX) {
 			store_roster_close(roster, copy->group);
 		} else if (store_roster_is_closed(roster, copy->group)) {

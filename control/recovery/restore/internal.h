@@ -8,6 +8,7 @@
 #include "control/recovery/restore/decree.h"
 #include "control/recovery/restore/layout.h"
 #include "control/recovery/restore/settle.h"
+#include "control/recovery/restore/sizes.h"
 #include "control/recovery/restore/unfinished.h"
 
 /** Why a restored log may lack acknowledged entries. */
@@ -27,6 +28,7 @@ struct copy {
 	struct store_backup_end end; /* with the blocks of all rounds */
 	struct tool_restored restored;
 	struct tool_kept kept;
+	uint64_t size_bytes; /* of a configured log, as retention_bytes counts */
 	struct tool_settlement settlement;
 	qr_nodes members;      /* from an archive: all that its restored part names */
 	qr_nodes latest;       /* its members at the end of the source */
@@ -58,6 +60,7 @@ struct restore {
 	bool is_copy;			 /* the restored logs cannot read the source's archive */
 	struct tool_names names;
 	struct tool_layout layout;
+	struct tool_sizes sizes;	   /* of the group under way */
 	uint32_t missing_logs;		   /* of which the source has nothing */
 	uint32_t outdated_groups;	   /* of which the survivors' archive has more */
 	uint32_t short_groups;		   /* that have a doubt */

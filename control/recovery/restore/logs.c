@@ -132,6 +132,21 @@ static enum qr_error write_item(struct tool_restored *restored,
 	return tool_restored_pause(restored);
 }
 
+/** Later rounds of a backup add little, and an archive's entries after the time are cut off. */
+static void measure(struct restore *restore, struct copy *copy,
+		    const struct store_backup_item *item, const uint8_t *bytes)
+{
+	const struct tool_planned *planned = tool_plan_find(&restore->plan, copy->group);
+
+	if (copy->group >= QR_CREATED_FIRST || copy->end.blocks != 0 ||
+	    (item->kind == STORE_BACKUP_ENTRY && planned != NULL &&
+	     item->entry.index > planned->kept.index))
+		return;
+	tool_sizes_take(&restore->sizes, item, bytes,
+			qr_later(copy->kept.first, copy->kept.latest));
+	copy->size_bytes = tool_sizes_bytes(&restore->sizes);
+}
+
 static enum qr_error take_of_group(struct restore *restore, struct store_backup_item *item,
 				   uint8_t *bytes)
 {
@@ -154,6 +169,7 @@ static enum qr_error take_of_group(struct restore *restore, struct store_backup_
 		tool_kept_add_snapshot(&copy->kept, &item->snapshot);
 	if (item->kind == STORE_BACKUP_ENTRY)
 		tool_kept_add_entry(&copy->kept, &item->entry, bytes);
+	measure(restore, copy, item, bytes);
 	if (item->kind == STORE_BACKUP_ENTRY && copy->group == 0 &&
 	    restore->options->archive == NULL) {
 		tool_events_add(&restore->plan.events, &item->entry,
@@ -383,6 +399,8 @@ enum qr_error tool_restore_logs(struct restore *restore, const char *folder)
 		error = tool_losses_judge(restore);
 	if (error == QR_OK)
 		error = tool_layout_check_file(restore);
+	if (error == QR_OK)
+		error = tool_sizes_check_file(restore);
 	if (error == QR_OK)
 		tool_hosts_place(restore);
 	for (struct copy *copy = restore->copies; copy != restore->copies + restore->count;

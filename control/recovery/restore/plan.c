@@ -8,6 +8,7 @@
 #include "consensus/base/search.h"
 #include "consensus/seal/alias.h"
 #include "consensus/wire/control.h"
+#include "control/recovery/archive/losses.h"
 #include "control/recovery/restore/events.h"
 #include "control/shared/base/labels.h"
 
@@ -149,12 +150,27 @@ static void note_bases(struct tool_plan *plan, const struct archive_point *point
 	}
 }
 
+/** The points come newest first. @param later_ns  when the previous one was listed. */
+static void note_layout(struct tool_plan *plan, const struct archive_point *point,
+			const struct archive_buffer *bytes, uint64_t later_ns)
+{
+	struct archive_buffer *layout =
+		point->listed_ns >= plan->time_ns ? &plan->layout_after : &plan->layout_before;
+
+	if (later_ns < plan->time_ns)
+		return;
+	layout->size_bytes = 0;
+	archive_buffer_add(layout, bytes->data + bytes->size_bytes - point->layout_bytes,
+			   point->layout_bytes);
+}
+
 /** Go back from the plan's point to the first one that was listed by `until_ns`; 0: note all. */
 static enum qr_error read_points(struct tool_plan *plan, uint64_t until_ns)
 {
 	struct tool_prefetch points = {&plan->history->timeline, .label = "points"};
 	struct archive_point other = {0};
 	struct archive_point *point = until_ns != 0 ? &plan->older : &other;
+	uint64_t later_ns = until_ns != 0 ? UINT64_MAX : 0;
 	enum qr_error error = QR_OK;
 
 	TOOL_EACH (const struct archive_object, object, plan->history->points) {
@@ -169,6 +185,8 @@ static enum qr_error read_points(struct tool_plan *plan, uint64_t until_ns)
 		    archive_point_decode(archive_buffer_span(&download->bytes), point) != QR_OK)
 			continue;
 		note_bases(plan, point, until_ns != 0);
+		note_layout(plan, point, &download->bytes, later_ns);
+		later_ns = qr_earlier(later_ns, point->listed_ns);
 		if (point->listed_ns <= until_ns)
 			break;
 	}
@@ -183,6 +201,22 @@ enum qr_error tool_plan_load_bases(struct tool_plan *plan)
 		return QR_OK;
 	plan->has_bases = true;
 	return read_points(plan, 0);
+}
+
+/**
+ * A partition that began in an outage has no base from before the skip. Its later base would pass
+ * for the state at the plan's time, so begin at the first entry, and let the replay meet the gap.
+ */
+static void expose_skips(struct tool_plan *plan)
+{
+	TOOL_EACH (struct tool_planned, log, plan->logs) {
+		const struct archive_object *skip =
+			archive_find_skip(&plan->history->losses, log->row.group, 0);
+
+		if (skip != NULL && skip->detail == 0 && skip->first < plan->time_ns &&
+		    plan->time_ns < skip->digest)
+			log->row.base = (struct archive_base){0};
+	}
 }
 
 enum qr_error tool_plan_choose(struct tool_plan *plan)
@@ -215,7 +249,9 @@ enum qr_error tool_plan_choose(struct tool_plan *plan)
 					 "ones with --first-group");
 	}
 	plan->first_group = (qr_group)free_group;
-	return read_points(plan, plan->time_ns - TOOL_RECENT_NS);
+	error = read_points(plan, plan->time_ns - TOOL_RECENT_NS);
+	expose_skips(plan);
+	return error;
 }
 
 bool tool_plan_is_incomplete(const struct tool_plan *plan, const struct tool_planned *log)

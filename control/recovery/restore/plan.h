@@ -46,8 +46,11 @@ struct tool_plan {
 	struct tool_catalog catalog;
 	const struct tool_history *history;
 	uint64_t time_ns;
-	struct archive_point point;   /* that gives the logs' ends */
-	struct archive_point older;   /* that gives their bases */
+	struct archive_point point; /* that gives the logs' ends */
+	struct archive_point older; /* that gives their bases */
+	/* The layout items of the last point before the time and of the next; empty: it has none. */
+	struct archive_buffer layout_before;
+	struct archive_buffer layout_after;
 	struct archive_buffer logs;   /* of struct tool_planned, ascending by group */
 	struct archive_buffer events; /* of struct tool_event, from the control log */
 	qr_group first_group;	      /* with --log: the new number of partition 0 */

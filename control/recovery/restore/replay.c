@@ -393,9 +393,11 @@ static enum qr_error replay_log(struct tool_plan *plan, struct tool_planned *log
 		return error;
 	return store_problem_set(
 		plan->problem, QR_CORRUPT,
-		"%s/%u has a gap: put the object back, choose another time, or end "
-		"the partition at the gap with --incomplete",
-		row->name, row->partition);
+		"%s/%u has a gap: %s, or end the partition at the gap with --incomplete", row->name,
+		row->partition,
+		archive_find_skip(&plan->history->losses, row->group, replay.end.last.index) != NULL
+			? "choose a time outside the GAP that 'quorate archive list' names"
+			: "put the object back, choose another time");
 }
 
 /* ---- all logs ---- */

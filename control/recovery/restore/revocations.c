@@ -8,6 +8,7 @@
 #include "control/recovery/restore/events.h"
 #include "control/recovery/restore/internal.h"
 
+#include "consensus/seal/policy.h"
 #include "consensus/wire/control.h"
 
 #include <jansson.h>
@@ -16,6 +17,7 @@ struct search {
 	qr_index last; /* of the restored control log */
 	json_t *records;
 	json_t *changed; /* the names of users and clients with a later password, secret or roles */
+	enum seal_mode mode; /* the strictest that was set later */
 };
 
 static bool is_among(const char *type, const char *const *types)
@@ -41,6 +43,7 @@ static void note_record(void *context, const struct store_entry *entry, struct q
 	const char *name = "";
 	const char *type = "";
 	json_t *args = NULL;
+	enum seal_mode mode;
 
 	(void)entry;
 	(void)json_unpack(record, "{s:s, s:o}", "type", &type, "args", &args);
@@ -52,6 +55,9 @@ static void note_record(void *context, const struct store_entry *entry, struct q
 
 		(void)json_object_set_new(search->changed, json_string_value(label), json_true());
 		json_decref(label);
+	} else if (strcmp(type, "security.mode") == 0 &&
+		   json_unpack(args, "{s:s}", "mode", &name) == 0 && seal_mode_read(name, &mode)) {
+		search->mode = (enum seal_mode)qr_later(search->mode, mode);
 	}
 	json_decref(record);
 }
@@ -106,7 +112,7 @@ enum qr_error tool_revocations_collect(struct restore *restore)
 		return QR_OK;
 	row = *newest;
 	row.base = control->row.base; /* A later base may lie beyond some of the records. */
-	search = (struct search){control->kept.index, json_array(), json_object()};
+	search = (struct search){control->kept.index, json_array(), json_object(), SEAL_MODE_OFF};
 	error = tool_replay_beside(plan, point, &row, search.last,
 				   (struct tool_taker){take_item, &search});
 	if (error == QR_CORRUPT) { /* Such damage is a reason to choose an earlier time. */
@@ -115,6 +121,12 @@ enum qr_error tool_revocations_collect(struct restore *restore)
 		error = QR_OK;
 	}
 	print_findings(&search);
+	if (search.mode != SEAL_MODE_OFF) { /* The daemons take the mode from their nodes. */
+		(void)printf("the security mode '%s' was set later, and stays\n",
+			     seal_mode_name(search.mode));
+		restore->layout.has_mode = true;
+		restore->layout.mode = (uint32_t)qr_later(restore->layout.mode, search.mode);
+	}
 	file = json_pack("{s:I, s:o}", "end", (json_int_t)control->kept.offset, "records",
 			 search.records);
 	if (json_array_size(search.records) != 0)

@@ -6,8 +6,11 @@
 
 #include "consensus/base/prng.h"
 #include "consensus/base/search.h"
+#include "consensus/wire/level.h"
 #include "control/recovery/archive/catalog.h"
+#include "control/recovery/backup/layout.h"
 #include "dataplane/host/clock.h"
+#include "storage/io/level.h"
 
 #include <stdio.h>
 
@@ -231,6 +234,8 @@ static bool put_table(struct tool_round *round, struct archive_object object)
 	if (!tool_round_flush(round))
 		return false;
 	archive_point_encode(&round->table, &bytes);
+	if (object.folder == ARCHIVE_POINTS)
+		archive_point_add_layout(archive_buffer_span(&round->layout), &bytes);
 	tool_writer_put(&round->writer, object, &bytes);
 	archive_buffer_fini(&bytes);
 	return tool_round_flush(round);
@@ -348,6 +353,10 @@ void tool_round_run(struct tool_round *round)
 			     tool_directory_open(round->path, true, &round->directory, &problem),
 			     &problem))
 		return;
+	/* Uploads can take long, so the layout is read first, close to the round's time. */
+	if (round->is_controller &&
+	    store_level_load(&round->directory.directory) >= WIRE_LEVEL_0_6_0)
+		tool_layout_encode(&round->directory, NULL, NULL, &round->layout);
 	run_steps(round);
 	tool_round_prove_marks(round);
 	(void)tool_round_flush(round);
@@ -363,5 +372,6 @@ void tool_round_fini(struct tool_round *round)
 	archive_buffer_fini(&round->read_back);
 	archive_buffer_fini(&round->reports);
 	archive_buffer_fini(&round->served);
+	archive_buffer_fini(&round->layout);
 	archive_buffer_fini(&round->spare);
 }

@@ -60,6 +60,7 @@ struct tool_round {
 	struct archive_point table;    /* that point with this node's uploads */
 	struct archive_buffer reports; /* of struct archive_object, as listed at the start */
 	struct archive_buffer served;  /* of struct tool_partition: those that this node uploads */
+	struct archive_buffer layout;  /* the node's layout item for the point; empty: none */
 	struct archive_buffer spare;   /* empty; memory for the next object */
 	uint64_t bundle_ns;	       /* of this node's last bundle; 0: none is known */
 	struct tool_writer writer;

@@ -2,6 +2,7 @@
 #include "control/recovery/archive/point.h"
 
 #include "consensus/base/prng.h"
+#include "storage/format/backup.h"
 #include "tests/unit/unit.h"
 
 #define NODES 3
@@ -22,6 +23,26 @@ static void a_point_has_the_documented_bytes(void **state)
 	assert_int_equal(archive_point_decode(archive_buffer_span(&bytes), &point), QR_OK);
 	assert_int_equal(archive_point_time(&point), 40);
 	bytes.size_bytes--;
+	assert_int_equal(archive_point_decode(archive_buffer_span(&bytes), &point), QR_MALFORMED);
+	archive_buffer_fini(&bytes);
+	archive_buffer_fini(&point.rows);
+}
+
+static void a_point_ends_with_one_whole_layout(void **state)
+{
+	static uint8_t item[2 * STORE_BACKUP_BLOCK_BYTES];
+	struct archive_point point = {.listed_ns = 50};
+	struct archive_buffer bytes = {0};
+
+	(void)state;
+	(void)archive_point_add(&point, 9);
+	store_backup_layout_encode(item, &(struct store_backup_layout){1, .sections_bytes = 1});
+	archive_point_encode(&point, &bytes);
+	archive_point_add_layout((struct qr_span){item, sizeof(item)}, &bytes);
+	assert_int_equal(archive_point_decode(archive_buffer_span(&bytes), &point), QR_OK);
+	assert_int_equal(archive_point_count(&point), 1);
+	assert_int_equal(point.layout_bytes, sizeof(item));
+	bytes.size_bytes -= STORE_BACKUP_BLOCK_BYTES;
 	assert_int_equal(archive_point_decode(archive_buffer_span(&bytes), &point), QR_MALFORMED);
 	archive_buffer_fini(&bytes);
 	archive_buffer_fini(&point.rows);
@@ -92,6 +113,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_point_has_the_documented_bytes),
+		cmocka_unit_test(a_point_ends_with_one_whole_layout),
 		cmocka_unit_test(rival_uploaders_leave_no_gap),
 	};
 
