@@ -201,7 +201,7 @@ static void an_older_control_log_lowers_no_retention(void **state)
 	end_with_low_retention(story);
 }
 
-static void settings_that_died_with_their_node_do_not_stop_retention_for_ever(void **state)
+static void newer_settings_of_a_silent_node_stop_retention_until_they_are_replaced(void **state)
 {
 	struct story *story = begin(51, 4);
 	qr_node leader = story_leader(story);
@@ -214,11 +214,17 @@ static void settings_that_died_with_their_node_do_not_stop_retention_for_ever(vo
 	cut = story_fault(story, (struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = dead},
 			  STORY_FOR_EVER);
 	assert_all_is_kept(story, leader);
-	dp_core_find_peer(story->world.nodes[leader].core, dead)->heard_ns -=
-		DP_REVISION_PATIENCE_NS;
+	dp_core_find_peer(story->world.nodes[leader].core, dead)->heard_ns -= 60 * QR_MINUTE;
+	story_run(story, 6 * STORY_SECOND);
+	assert_all_is_kept(story, leader);
+	assert_int_equal(
+		dp_revision_awaited(story->world.nodes[leader].core, story_group(story, leader)),
+		qr_nodes_of(dead));
+	story->world.logs.rows.without_daemon = 0;
+	set_retention(story, 0);
 	run_until_gone(story, 0);
 	story_heal(story, cut);
-	end_with_low_retention(story);
+	story_end(story);
 }
 
 static uint32_t kept_of(const struct story *story, qr_node node)
@@ -944,7 +950,8 @@ int main(void)
 		cmocka_unit_test(a_restored_node_deletes_nothing_before_it_has_its_settings),
 		cmocka_unit_test(a_new_leader_that_missed_a_raised_retention_deletes_nothing),
 		cmocka_unit_test(an_older_control_log_lowers_no_retention),
-		cmocka_unit_test(settings_that_died_with_their_node_do_not_stop_retention_for_ever),
+		cmocka_unit_test(
+			newer_settings_of_a_silent_node_stop_retention_until_they_are_replaced),
 		cmocka_unit_test(reused_files_keep_their_content),
 		cmocka_unit_test(a_follower_catches_up_across_the_switch_to_hashes),
 		cmocka_unit_test(files_with_crafted_records_are_zeroed),

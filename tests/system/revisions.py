@@ -83,6 +83,26 @@ def a_missed_change():
     wait_for(lambda: row(nodes, leader)[1:] == (str(1 << 30), 2), 60, "the newer row on the leader")
 
 
+def settings_out_of_reach():
+  """The status names a leader that cannot get a peer's newer settings, until later ones arrive"""
+  def offer_to(node, revision):  # The nodes differ in the log's durability, so each refuses the other's row.
+    tell(nodes, opening(FIRST, "orders", "1,2", "1,2", f"{('quorum', 'memory')[node - 1]} 0 0 revision={revision}"), [node])
+
+  def is_named(node):
+    return f"only node {node} had the newest settings".encode() in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout
+
+  with make() as nodes:
+    nodes.start()
+    nodes.wait_healthy()
+    for node in (1, 2):
+      offer_to(node, 1)
+    leader = nodes.leader("orders")
+    offer_to(3 - leader, 2)
+    wait_for(lambda: is_named(3 - leader), 60, "the status names the follower")
+    offer_to(leader, 3)
+    wait_for(lambda: not is_named(3 - leader), 60, "later settings end the wait")
+
+
 def an_old_backup():
   """Nodes that were restored without a roster are unhealthy and deny no log, also after a restart, until a daemon tells them"""
   with make() as nodes, Daemons(nodes) as daemons:
@@ -131,4 +151,4 @@ def lost_disks():
 
 
 if __name__ == "__main__":
-  tap.run([offers, peers, sections, a_missed_change, an_old_backup, lost_disks])
+  tap.run([offers, peers, sections, a_missed_change, settings_out_of_reach, an_old_backup, lost_disks])

@@ -833,6 +833,31 @@ static void find_closed(const struct ctl_cluster *cluster, struct ctl_findings *
 	}
 }
 
+/* A leader that waits for another node has heard of newer settings there. One finding for all. */
+static void find_stale_settings(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	struct ctl_affected stale = {0};
+	qr_nodes nodes = 0;
+
+	for (uint32_t i = 0; i < cluster->replica_count; i++) {
+		const struct ctl_replica *leader = &cluster->replicas[i];
+		qr_nodes awaited = leader->health.waits_for & ~qr_nodes_of(leader->node);
+
+		if (leader->group.role == CTL_ROLE_LEADER && awaited != 0) {
+			ctl_affected_add(&stale, leader->group.group);
+			nodes |= awaited;
+		}
+	}
+	if (stale.count == 0)
+		return;
+	ctl_findings_add(findings,
+			 "retention and compaction of %s are paused, because only %s %s had the "
+			 "newest settings; start quorated there, or any quorate-controld. If that "
+			 "does not help, change one of the log's settings with 'quorate log alter'",
+			 ctl_affected_name(cluster, &stale).text, some(nodes),
+			 ctl_units_nodes(nodes).text);
+}
+
 /* All replicas tell the same of it, as soon as they know: the first that does is enough. */
 static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
@@ -966,6 +991,7 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 	if (judges_links)
 		ctl_health_find_followers(cluster, ret_findings);
 	find_closed(cluster, ret_findings);
+	find_stale_settings(cluster, ret_findings);
 	find_diverged(cluster, ret_findings);
 	find_compactions(cluster, ret_findings);
 }

@@ -3,8 +3,9 @@
  * has heard those of all its electors, and waits for no other node. While one is higher than its
  * own, the leader deletes nothing by its settings, and the node fetches that peer's (layout.c).
  *
- * If that peer dies first, a control daemon brings the settings. Without one they may be lost for
- * good, so the wait ends after DP_REVISION_PATIENCE_NS.
+ * If that peer dies first, any control daemon brings the settings, or `log alter` replaces them.
+ * Time never ends the wait, so the leader's health reports it. It does end when the peer is
+ * removed or has lost its disk, because the settings are then gone.
  *
  * A crash loses memory only: the node cannot lead again without hearing its electors.
  */
@@ -13,6 +14,7 @@
 #include "dataplane/node/group/life.h"
 
 #define HEAD_START_NS (500 * QR_MS) /* for the node's own daemon, which makes a fetch needless */
+#define OVERDUE_NS (5 * QR_SECOND)  /* several fetches have failed by then */
 
 qr_nodes dp_core_take_newer_peers(struct dp_core *core)
 {
@@ -22,6 +24,13 @@ qr_nodes dp_core_take_newer_peers(struct dp_core *core)
 bool dp_revision_is_stale(const struct dp_group *group)
 {
 	return group->newest.revision > group->config.revision;
+}
+
+qr_nodes dp_revision_awaited(const struct dp_core *core, const struct dp_group *group)
+{
+	return dp_revision_is_stale(group) && core->now_ns - group->newest.since_ns >= OVERDUE_NS
+		       ? qr_nodes_of(group->newest.node)
+		       : 0;
 }
 
 void dp_revision_announce(const struct dp_group *group, struct qr_message *message)
@@ -52,12 +61,9 @@ void dp_revision_hear(const struct dp_core *core, struct dp_group *group,
 
 void dp_revision_tick(struct dp_core *core, struct dp_group *group)
 {
-	const struct dp_peer *peer;
-
 	if (!dp_revision_is_stale(group))
 		return;
-	peer = dp_core_find_peer(core, group->newest.node);
-	if (peer == NULL || core->now_ns - peer->heard_ns >= DP_REVISION_PATIENCE_NS) {
+	if (dp_core_find_peer(core, group->newest.node) == NULL) {
 		group->newest = (struct dp_peer_revision){0};
 	} else if (dp_group_await(core, group, group->newest.since_ns + HEAD_START_NS)) {
 		(void)__atomic_fetch_or(&core->cluster.newer_peers, qr_nodes_of(group->newest.node),

@@ -9,9 +9,6 @@ struct dp_group;
 struct dp_peer;
 struct qr_message;
 
-/* After this silence of the peer that has the newer settings, the own settings apply again. */
-#define DP_REVISION_PATIENCE_NS (10 * QR_MINUTE)
-
 /** The highest revision of a group's settings that a peer has reported. */
 struct dp_peer_revision {
 	uint64_t revision;
@@ -27,6 +24,8 @@ qr_nodes dp_core_take_newer_peers(struct dp_core *core);
 
 /** True while a peer has newer settings, so that the own ones must delete nothing. */
 bool dp_revision_is_stale(const struct dp_group *group);
+/** The peer whose newer settings are overdue, for the group's health; or none. */
+qr_nodes dp_revision_awaited(const struct dp_core *core, const struct dp_group *group);
 void dp_revision_announce(const struct dp_group *group, struct qr_message *message);
 /** @param level  of the sender, as dp_level_hear returns it. */
 void dp_revision_hear(const struct dp_core *core, struct dp_group *group,

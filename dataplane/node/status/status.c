@@ -325,6 +325,7 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 		ret_health->obstacle = dp_archive_obstacle(group);
 		dp_cleaning_describe(core, group, ret_health);
 		ret_health->archive_wanted = dp_archive_wanted(core, group);
+		ret_health->waits_for = dp_revision_awaited(core, group);
 		if (dp_undecided_find_blocked(core, group) != NULL)
 			ret_health->waits_for = qr_nodes_of(core->config.node);
 	}
