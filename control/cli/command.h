@@ -89,7 +89,7 @@ enum ctl_exit ctl_command_run(const struct ctl_command *command, int argc, char 
 /** The address of a running node's control daemon, to free. NULL: why not has been told. */
 char *ctl_node_find_seed(struct ctl_options *options);
 
-/** Put the names of the configured logs into the environment, for quorate-log. */
+/** Put the path of the configuration into the environment, for quorate-log. */
 void ctl_launch_pass_names(const struct ctl_options *options);
 /** Pass where the nodes' partitions end, for a backup. Returns false after printing the reason. */
 bool ctl_launch_pass_ends(const struct ctl_options *options);

@@ -65,36 +65,13 @@ static enum ctl_exit launch(const char *build_folder, struct words *words, char 
 	return CTL_EXIT_FAILED;
 }
 
-/* control/recovery/backup/names.h describes the list. */
-static void add_log(char **list, const struct dp_log_config *log)
-{
-	unsigned row_count = QR_SETTING_COUNT;
-
-	while (row_count != 0 && log->settings.values[row_count - 1] == 0)
-		row_count--;
-	ctl_heap_add(list, "%s=%u+%u:%llu:%llu", log->name, log->first_group, log->partitions,
-		     (unsigned long long)log->replicas, (unsigned long long)log->standby);
-	for (unsigned row = 0; row < row_count; row++)
-		ctl_heap_add(list, ":%llu", (unsigned long long)log->settings.values[row]);
-	ctl_heap_add(list, ",");
-}
-
 /* A data directory knows the configured logs only by number, so quorate-log needs their names. */
 void ctl_launch_pass_names(const struct ctl_options *options)
 {
-	struct dp_config *config = ctl_target_peek_config(&options->target);
-	char *list = NULL;
+	const char *path = ctl_target_config_path(&options->target);
 
-	if (config != NULL) {
-		ctl_heap_add(&list, "%s:", config->cluster);
-		add_log(&list, &config->control);
-		for (uint32_t i = 0; i < config->log_count; i++)
-			add_log(&list, &config->logs[i]);
-	}
-	if (list != NULL)
-		(void)setenv("QUORATE_NAMES", list, 1); // NOLINT(concurrency-mt-unsafe)
-	free(list);
-	free(config);
+	if (path != NULL)
+		(void)setenv("QUORATE_NAMES_FILE", path, 1); // NOLINT(concurrency-mt-unsafe)
 }
 
 /* quorate-log takes --at in nanoseconds. Returns false after printing why a time is wrong. */

@@ -6,26 +6,29 @@
  * A new name in a section's position is a rename only if `renamed_from` says so. Otherwise it would
  * serve the old log's records under its own rights and retention.
  *
- * The file also records each section's settings, so that a backup can carry them.
+ * The file also records each section's settings, so that a backup can carry them. The first start
+ * after a restore refuses settings that keep less than those.
  */
 #include "dataplane/quorated/sections.h"
 
 #include "dataplane/lcore/problem.h"
 #include "dataplane/quorated/witness.h"
 #include "storage/io/io.h"
+#include "storage/io/roster.h"
 #include "storage/io/section.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #define PATH_BYTES (DP_CONFIG_DIRECTORY_MAX + STORE_NAME_BYTES)
 #define ROWS_MAX ((size_t)2 * DP_CONFIG_LOGS_MAX)
 #define TEXT_BYTES                                                                                 \
 	((DP_CONFIG_LOGS_MAX + ROWS_MAX) * STORE_SECTION_LINE_BYTES +                              \
-	 DP_CONFIG_LOGS_MAX * STORE_SECTION_SETTINGS_BYTES)
+	 DP_CONFIG_LOGS_MAX * STORE_SECTION_SETTINGS_BYTES + sizeof(STORE_SECTIONS_RESTORED))
 
 struct sections {
 	char path[PATH_BYTES];
@@ -49,11 +52,9 @@ static bool load(const struct dp_node_config *node)
 		return false;
 	recorded.text[fread(recorded.text, 1, sizeof(recorded.text) - 1, file)] = '\0';
 	(void)fclose(file);
-	while (recorded.count < ROWS_MAX && *line != '\0') {
-		recorded.count += store_section_parse(line, &recorded.rows[recorded.count]);
-		line += strcspn(line, "\n");
-		line += *line == '\n';
-	}
+	while (recorded.count < ROWS_MAX &&
+	       store_section_next(&line, &recorded.rows[recorded.count]))
+		recorded.count++;
 	return true;
 }
 
@@ -65,83 +66,65 @@ static bool exists(const struct dp_node_config *node, const char *name)
 	return access(path, F_OK) == 0;
 }
 
-/** True if the node has files of one of the row's groups from `first` to before `end`. */
-static bool has_files(const struct dp_node_config *node, const struct store_section *row,
-		      qr_group first, qr_group end)
+static bool has_files(const void *context, qr_group group)
 {
-	for (qr_group group = MAX(first, row->first_group); group < end && group < row->end_group;
-	     group++) {
-		char name[STORE_NAME_BYTES];
+	char name[STORE_NAME_BYTES];
 
-		store_group_name(name, group);
-		if (exists(node, name))
-			return true;
-	}
-	return false;
+	store_group_name(name, group);
+	return exists(context, name);
 }
 
-/** A node without the log's files refuses a move too, because it tells clients the log's groups. */
-static bool is_in_place(const struct dp_node_config *node, const struct store_section *row,
-			const struct dp_log_config *log)
+static void refuse(const void *context, const char *reason)
 {
-	bool is_namesake = strcmp(row->name, log->name) == 0;
+	const struct dp_node_config *node = context;
 
-	if (row->first_group == log->first_group &&
-	    (is_namesake || !row->is_removed || strcmp(row->name, log->renamed_from) == 0))
-		return true;
-	if (is_namesake && (!row->is_removed || has_files(node, row, 0, QR_CREATED_FIRST))) {
-		dp_warn("node %u: [log %s] has moved in the configuration, and would "
-			"lose its records: put the sections and their `partitions` back as "
-			"they were",
-			node->node, log->name);
-		return false;
-	}
-	if (has_files(node, row, log->first_group, log->first_group + log->partitions)) {
-		dp_warn("node %u: [log %s] is in the position that log %s had, and "
-			"would get its records (%s/group-%08x): put the sections back as they "
-			"were, and create new logs with 'quorate log create'",
-			node->node, log->name, row->name, node->data,
-			MAX(row->first_group, log->first_group));
-		return false;
-	}
-	return true;
+	dp_warn("node %u: %s", node->node, reason);
 }
 
-static bool keeps_name(const struct dp_node_config *node, const struct store_section *row,
-		       const struct dp_log_config *log)
+/** The restore may not have seen this file, or an earlier state of it. */
+static bool keeps_restored_records(const struct dp_node_config *node,
+				   const struct store_section_check *check)
 {
-	if (row->first_group != log->first_group || row->is_removed ||
-	    strcmp(row->name, log->name) == 0 || strcmp(row->name, log->renamed_from) == 0)
-		return true;
-	dp_warn("node %u: [log %s] is in the position that log %s had, and would get its "
-		"records: put the sections back as they were, and create new logs with "
-		"'quorate log create'. To rename log %s instead, add this line to the "
-		"section: renamed_from = %s",
-		node->node, log->name, row->name, row->name, row->name);
-	return false;
-}
+	struct store_roster roster = {
+		.logs = calloc(STORE_ROSTER_LOGS_MAX, sizeof(*roster.logs)),
+		.closed = calloc(STORE_ROSTER_CLOSED_MAX, sizeof(*roster.closed))};
+	int folder = open(node->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	struct store_problem ignored; /* The start reports it. */
+	bool is_kept;
 
-static bool holds_for_all(const struct dp_config *config, const struct dp_node_config *node,
-			  typeof(keeps_name) check)
-{
-	for (uint32_t r = 0; r < recorded.count; r++) {
-		for (uint32_t l = 0; l < config->log_count; l++) {
-			if (!check(node, &recorded.rows[r], &config->logs[l]))
-				return false;
-		}
+	if (roster.logs == NULL || roster.closed == NULL ||
+	    store_roster_read(folder, &roster, &ignored) != QR_OK)
+		roster.log_count = 0;
+	is_kept = store_section_check_settings(check, &roster);
+	if (!is_kept) {
+		refuse(node,
+		       "the configuration keeps less than the cluster did before this restore: put "
+		       "those values into it. You can lower them once the node has started");
 	}
-	return true;
+	(void)close(folder);
+	free(roster.logs);
+	free(roster.closed);
+	return is_kept;
 }
 
 bool dp_sections_check(const struct dp_config *config, qr_nodes nodes)
 {
+	struct store_section_log logs[DP_CONFIG_LOGS_MAX];
+
+	for (uint32_t l = 0; l < config->log_count; l++) {
+		const struct dp_log_config *log = &config->logs[l];
+
+		logs[l] = (struct store_section_log){log->name, log->renamed_from, log->first_group,
+						     log->partitions, &log->settings};
+	}
 	while (nodes != 0) {
 		const struct dp_node_config *node = dp_config_node(config, qr_nodes_take(&nodes));
+		const struct store_section_check check = {
+			recorded.text, logs, config->log_count, node, has_files, refuse};
 
-		(void)load(node);
-		/* Moves come first, because `renamed_from` would be wrong advice for them. */
-		if (!holds_for_all(config, node, is_in_place) ||
-		    !holds_for_all(config, node, keeps_name))
+		if (load(node) && (!store_section_check_places(&check) ||
+				   (strstr(recorded.text, STORE_SECTIONS_RESTORED) != NULL &&
+				    !keeps_restored_records(node, &check))))
 			return false;
 	}
 	return true;
@@ -150,6 +133,7 @@ bool dp_sections_check(const struct dp_config *config, qr_nodes nodes)
 static void print_rows(const struct dp_config *config, const struct dp_node_config *node,
 		       char *text)
 {
+	const struct store_section_check check = {.context = node, .has_files = has_files};
 	struct store_section section = {0};
 
 	for (uint32_t l = 0; l < config->log_count; l++) {
@@ -164,7 +148,7 @@ static void print_rows(const struct dp_config *config, const struct dp_node_conf
 		struct store_section removed = recorded.rows[r];
 
 		removed.is_removed = true;
-		if (has_files(node, &removed, section.end_group, QR_CREATED_FIRST))
+		if (store_section_has_files(&check, &removed, section.end_group, QR_CREATED_FIRST))
 			text += store_section_print(&removed, text);
 	}
 	for (uint32_t l = 0; l < config->log_count; l++) {

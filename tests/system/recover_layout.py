@@ -94,6 +94,52 @@ def test_without_daemons():
     recover(nodes, 2, again, "--dry-run", *edited(nodes, ("64M", "1G")))
 
 
+def test_sections():
+  """Restore, recover and the first start refuse the same files, and an accepted lower retention starts"""
+  with tap.running_cluster(nodes=1, logs=LOGS) as nodes:
+    def start_check(options):
+      done = subprocess.run([nodes.binary("quorated"), *options, "--node", "1", "--check"], capture_output=True, timeout=60, check=False)
+      return done.returncode, done.stderr.decode()
+
+    append(nodes, "demo", "kept")
+    append(nodes, "other", "private")
+    file = back_up(nodes, 1, "first")
+    nodes.stop()
+    lower = (("64M", "1M"),)
+    for pairs, text in ((lower, "WOULD DELETE RECORDS"), ((("[log other]", "[log scratch]"),), "renamed_from = other"),
+                        ((("[log demo]", "[log first]"), ("[log other]", "[log demo]")), "[log demo] has moved")):
+      options = edited(nodes, *pairs)
+      check(text in (said := recover(nodes, 1, file, "--yes", *options, status=1)), said)
+      restoring.wipe(nodes, 1)
+      check(text in (said := nodes.quorate_log(*options, "restore", file, nodes.data(1), "--node", "1", status=1)), said)
+      nodes.quorate_log(*options, "restore", file, copy := f"{nodes.directory}/copy", "--node", "1")  # for another machine, perhaps
+      os.rename(copy, nodes.data(1))
+      status, said = start_check(options)
+      check(status != 0 and text in said, said)
+    recover(nodes, 1, file, "--dry-run", *edited(nodes, ("[log other]", "[log new]\nrenamed_from = other")))
+    nodes.start()
+    equal(read(nodes, "demo"), ["kept"], "the log")
+    nodes.stop()
+    equal(start_check(edited(nodes, *lower))[0], 0, "the status for a lower retention after the first start")
+    recover(nodes, 1, file, "--yes", "--incomplete", *edited(nodes, ("64M", "2M")))
+    equal([start_check(edited(nodes, ("64M", size)))[0] != 0 for size in ("2M", "1M")], [False, True], "the refusals after a lower retention was accepted")
+
+
+def test_sections_without_configuration():
+  """Without a configuration, a sole voter's backup and its check still know of the configured logs on other nodes"""
+  with tap.small_cluster(nodes=2, logs=("demo:replicas=1,partitions=2", "other:replicas=2")) as nodes:
+    nodes.start()
+    append(nodes, "demo", "here")
+    append(nodes, "other", "there")
+    wait_for(lambda: b"other" in pathlib.Path(nodes.data(1), "sections").read_bytes(), 60, "node 1 records its sections")
+    wait_for(lambda: os.path.exists(f"{nodes.data(1)}/formats"), 60, "node 1 confirms its level")
+    nodes.stop()
+    file = f"{nodes.directory}/backup"
+    done = subprocess.run([f"{nodes.build}/storage/quorate-log", "backup", nodes.data(1), "-o", file], capture_output=True, timeout=60, check=False)
+    check(done.returncode == INCOMPLETE and b"such as other/0" in done.stderr, done.stderr.decode())
+    check("other/0: MISSING" in (said := nodes.quorate_log("restore", "--check", file, status=1)), said)
+
+
 def test_roster_ahead():
   """A node keeps its restored replica although the backup's roster no longer names it as a host"""
   with running() as nodes:
@@ -226,6 +272,30 @@ def test_mode():
     check(not serves_strangers(nodes, 1), "a stranger reads the restored log")
 
 
+def test_mode_of_the_machine():
+  """A backup from before the cluster was secured opens it only where nothing else is left, and then says so"""
+  with running(security="key") as nodes:
+    append(nodes, "demo", "salary")
+    file = back_up(nodes, 1, "open")
+    nodes.quorate("auth", "enable", "--yes")
+    nodes.daemons.stop(2)  # It writes its snapshot.
+    halt(nodes, nodes.daemons, 1, 3)
+    nodes.kill(2)
+    shutil.rmtree(nodes.data(2))
+    check("-control/state names" in (said := recover(nodes, 2, file, "--dry-run")) and "EVERY CLIENT" not in said, said)
+    for node in (2, 3):
+      restoring.wipe(nodes, node)
+      check("WILL SERVE EVERY CLIENT" in (said := recover(nodes, node, file, "--yes")), said)
+    check("keeps the security mode 'required'" in (said := recover(nodes, 1, file, "--yes")) and "EVERY CLIENT" not in said, said)
+    nodes.start()
+    check(not serves_strangers(nodes, 1), "a stranger reads at the machine that knew the mode")
+    nodes.daemons.start()
+    wait_for(lambda: not any(serves_strangers(nodes, node) for node in nodes.nodes), 60, "all nodes are secured")
+    nodes.wait_healthy()
+    equal(read(nodes, "demo"), ["salary"], "the log, read with the key")
+
+
 if __name__ == "__main__":
-  tap.run([test_without_daemons, test_roster_ahead, test_histories_without_layouts, test_survivor_without_logs,
-           test_empty_founders, test_control_log_elsewhere, test_mode])
+  tap.run([test_without_daemons, test_sections, test_sections_without_configuration,
+           test_roster_ahead, test_histories_without_layouts, test_survivor_without_logs,
+           test_empty_founders, test_control_log_elsewhere, test_mode, test_mode_of_the_machine])

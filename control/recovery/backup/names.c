@@ -4,9 +4,12 @@
 #include "consensus/wire/wire.h"
 #include "control/recovery/archive/catalog.h"
 #include "storage/io/roster.h"
+#include "storage/io/section.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 struct store_roster *tool_names_scratch_roster(void)
 {
@@ -36,44 +39,37 @@ static void add(struct tool_names *names, qr_group group, const char *log, uint3
 	archive_buffer_add(&names->partitions, &name, sizeof(name));
 }
 
-/** Returns the number after a separator, or 0 if that separator does not follow. */
-static uint64_t take_number(char **at, char separator)
+const struct dp_config *tool_names_config(uint64_t cluster)
 {
-	return **at == separator ? strtoull(*at + 1, at, 10) : 0;
+	static struct dp_config config;
+	static bool is_loaded;
+	const char *path = secure_getenv("QUORATE_NAMES_FILE");
+	struct dp_config_problem ignored;
+
+	is_loaded = is_loaded || (path != NULL && dp_config_open(&config, path, &ignored) == QR_OK);
+	return is_loaded && wire_cluster_id(config.cluster) == cluster ? &config : NULL;
 }
 
-static void read_configured(struct tool_names *names, char *list)
+static void add_configured(struct tool_names *names, const struct dp_log_config *from)
 {
-	while (strchr(list, '=') != NULL) {
-		int length = (int)strcspn(list, "=");
-		struct tool_configured log = {0};
+	struct tool_configured log = {.first_group = from->first_group,
+				      .partitions = from->partitions,
+				      .replicas = from->replicas,
+				      .standby = from->standby,
+				      .settings = from->settings};
 
-		(void)snprintf(log.name, sizeof(log.name), "%.*s", length, list);
-		list += length;
-		log.first_group = (qr_group)take_number(&list, '=');
-		log.partitions = (uint32_t)qr_earlier(take_number(&list, '+'), QR_PARTITIONS_MAX);
-		log.replicas = take_number(&list, ':');
-		log.standby = take_number(&list, ':');
-		for (unsigned row = 0; row < QR_SETTING_COUNT; row++)
-			log.settings.values[row] = take_number(&list, ':');
-		archive_buffer_add(&names->configured, &log, sizeof(log));
-		list += *list == ',';
-	}
+	(void)snprintf(log.name, sizeof(log.name), "%s", from->name);
+	archive_buffer_add(&names->configured, &log, sizeof(log));
 }
 
 void tool_names_init_from(struct tool_names *ret_names, const struct store_roster *roster,
 			  uint64_t cluster)
 {
-	char *configured = secure_getenv("QUORATE_NAMES");
-	char *colon = configured != NULL ? strchr(configured, ':') : NULL;
-	char name[STORE_ROSTER_NAME_MAX + 1] = "";
+	const struct dp_config *config = tool_names_config(cluster);
 
 	*ret_names = (struct tool_names){0};
-	if (colon != NULL)
-		(void)snprintf(name, sizeof(name), "%.*s", (int)(colon - configured), configured);
-	if (colon != NULL &&
-	    wire_cluster_id(name) == cluster) /* The file may be another cluster's. */
-		read_configured(ret_names, colon + 1);
+	for (uint32_t l = 0; config != NULL && l <= config->log_count; l++)
+		add_configured(ret_names, l == 0 ? &config->control : &config->logs[l - 1]);
 	for (uint32_t l = 0; l < roster->log_count; l++) {
 		add(ret_names, roster->logs[l].group, roster->logs[l].name,
 		    roster->logs[l].partition);
@@ -88,14 +84,45 @@ void tool_names_init_from(struct tool_names *ret_names, const struct store_roste
 	}
 }
 
+void tool_names_add_sections(struct tool_names *names, const char *text)
+{
+	struct store_section row;
+
+	while (names->configured.size_bytes == 0 && store_section_next(&text, &row)) {
+		for (qr_group group = row.first_group; !row.is_removed && group < row.end_group;
+		     group++) {
+			if (find(names, group) == NULL)
+				add(names, group, row.name, group - row.first_group);
+		}
+	}
+}
+
+void tool_names_read_sections(int folder, struct archive_buffer *text)
+{
+	int fd = openat(folder, STORE_SECTIONS_NAME, O_RDONLY | O_CLOEXEC);
+	ssize_t got;
+
+	if (fd < 0)
+		return;
+	while ((got = read(fd, archive_buffer_reserve(text, QR_BLOCK_BYTES), QR_BLOCK_BYTES)) > 0)
+		text->size_bytes += (size_t)got;
+	(void)close(fd);
+}
+
 void tool_names_init(struct tool_names *ret_names, int folder, uint64_t cluster)
 {
 	struct store_roster *roster = tool_names_scratch_roster();
+	struct archive_buffer sections = {0};
 	struct store_problem ignored;
 
 	if (folder >= 0)
 		(void)!store_roster_read(folder, roster, &ignored);
 	tool_names_init_from(ret_names, roster, cluster);
+	if (folder >= 0 && cluster != 0)
+		tool_names_read_sections(folder, &sections);
+	archive_buffer_add(&sections, "", 1);
+	tool_names_add_sections(ret_names, (const char *)sections.data);
+	archive_buffer_fini(&sections);
 }
 
 void tool_names_fini(struct tool_names *names)

@@ -3,6 +3,7 @@
 #define CTL_RECOVERY_BACKUP_NAMES_H
 
 #include "control/recovery/bucket/buffer.h"
+#include "dataplane/config/config.h"
 #include "storage/format/roster.h"
 
 #define TOOL_NAME_BYTES (STORE_ROSTER_NAME_MAX + 16)
@@ -29,14 +30,21 @@ struct tool_names {
 };
 
 /**
- * `quorate` passes the configured logs in QUORATE_NAMES, as
- * "CLUSTER:LOG=FIRST+PARTITIONS:REPLICAS:STANDBY:SETTING:...,...". Zeros at a log's end are
- * omitted.
+ * The configuration whose path `quorate` has passed in QUORATE_NAMES_FILE. Returns NULL if there is
+ * none, or if it is another cluster's.
+ */
+const struct dp_config *tool_names_config(uint64_t cluster);
+/**
  * @param folder  a data directory, or -1.
+ * @param cluster  0: only the roster's partitions.
  */
 void tool_names_init(struct tool_names *ret_names, int folder, uint64_t cluster);
 void tool_names_init_from(struct tool_names *ret_names, const struct store_roster *roster,
 			  uint64_t cluster);
+/** Without a configuration, add the partitions that the text of a file `sections` names. */
+void tool_names_add_sections(struct tool_names *names, const char *text);
+/** Append a data directory's file `sections` to `text`, if there is one. */
+void tool_names_read_sections(int folder, struct archive_buffer *text);
 void tool_names_fini(struct tool_names *names);
 /** An empty roster with its room. The next call, and tool_names_init, use the same memory. */
 struct store_roster *tool_names_scratch_roster(void);

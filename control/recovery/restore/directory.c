@@ -47,40 +47,6 @@ static enum qr_error write_mark(struct restore *restore, int folder)
 	return tool_restore_write_text(restore, folder, MARK_NAME, text, strlen(text));
 }
 
-/**
- * The node refuses a configuration that contradicts this list (dataplane/quorated/sections.c).
- * Old backups have no names, and an empty list makes the node ask its peers instead.
- */
-static enum qr_error write_sections(struct restore *restore, int folder)
-{
-	struct archive_buffer text = {0};
-	enum qr_error error;
-
-	if (restore->options->log != NULL)
-		return QR_OK;
-	if (restore->layout.sections.size_bytes != 0) {
-		archive_buffer_add(&text, restore->layout.sections.data,
-				   restore->layout.sections.size_bytes - 1);
-	}
-	TOOL_EACH (const struct tool_planned, log, restore->plan.logs) {
-		const struct archive_row *row = &log->row;
-		const struct tool_planned *next = tool_plan_find(&restore->plan, row->group + 1);
-		struct store_section section = {row->group - row->partition, row->group + 1,
-						.is_removed = true};
-		char line[STORE_SECTION_LINE_BYTES];
-
-		if (row->group == 0 || row->group >= QR_CREATED_FIRST || log->is_deleted ||
-		    (next != NULL && next->row.partition > row->partition))
-			continue;
-		(void)snprintf(section.name, sizeof(section.name), "%s", row->name);
-		archive_buffer_add(&text, line, store_section_print(&section, line));
-	}
-	error = tool_restore_write_text(restore, folder, STORE_SECTIONS_NAME, text.data,
-					text.size_bytes);
-	archive_buffer_fini(&text);
-	return error;
-}
-
 /** The fingerprint makes nodes that were restored alike one history, which excludes all others. */
 static enum qr_error write_history(struct restore *restore, struct store_directory *directory)
 {
@@ -125,7 +91,7 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 						restore->revocations, strlen(restore->revocations));
 	}
 	if (error == QR_OK)
-		error = write_sections(restore, directory->fd);
+		error = tool_sections_write(restore, directory->fd);
 	if (error == QR_OK)
 		error = write_history(restore, directory);
 	if (error == QR_OK)

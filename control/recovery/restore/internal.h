@@ -83,6 +83,8 @@ struct restore {
 
 /** Insert a group's copy, and fill in all that does not depend on its items. */
 void tool_restore_add_copy(struct restore *restore, uint32_t at, const struct copy *like);
+/** Returns NULL if the source has supplied nothing of the group. */
+const struct copy *tool_restore_find_copy(const struct restore *restore, qr_group group);
 /** Take the source's next item. */
 QR_MUST_USE enum qr_error tool_restore_take(struct restore *restore, struct store_backup_item *item,
 					    uint8_t *bytes);

@@ -1,5 +1,5 @@
 /*
- * Merges the layouts of a restore's backups, compares them with the configuration, and writes them
+ * Merges the layouts of a restore's backups, and writes them
  * into the new directory. The restored logs then serve without a control daemon.
  *
  * A crash leaves some of these files in a directory without an identity, and the next restore
@@ -11,9 +11,7 @@
 #include "storage/format/policy.h"
 #include "storage/io/policy.h"
 #include "storage/io/roster.h"
-#include "storage/io/section.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -113,105 +111,6 @@ enum qr_error tool_layout_check_sources(struct restore *restore)
 			origins[old].node, origins[new].node, origins[old].node);
 	}
 	return QR_OK;
-}
-
-/* ---- the configuration ---- */
-
-static bool has_moved(const char *sections, const struct tool_configured *log)
-{
-	for (const char *line = sections; *line != '\0'; line += *line == '\n') {
-		struct store_section section;
-
-		if (store_section_parse(line, &section) && !section.is_removed &&
-		    strcmp(section.name, log->name) == 0)
-			return section.first_group != log->first_group;
-		line += strcspn(line, "\n");
-	}
-	return false;
-}
-
-/** How much a setting keeps. Higher is more, and a setting without effect keeps everything. */
-static uint64_t keeps(const struct qr_log_settings *settings, unsigned row)
-{
-	uint64_t value = settings->values[row];
-	bool compacts = settings->compaction != QR_COMPACTION_OFF;
-
-	if (row == QR_ROW_retention_bytes || row == QR_ROW_retention_age_ms)
-		return value == 0 || settings->compaction == QR_COMPACTION_ON ? UINT64_MAX : value;
-	if (row == QR_ROW_compaction)
-		return !compacts;
-	if (row == QR_ROW_compact_after_ms)
-		return compacts ? value : UINT64_MAX;
-	if (row == QR_ROW_tombstone_age_ms && compacts)
-		return value != 0 ? value : (uint64_t)24 * 3600 * 1000;
-	return UINT64_MAX;
-}
-
-/** Print the settings by which the file would delete records that the source kept. */
-static bool keeps_less(const struct tool_layout *layout, const struct tool_configured *log)
-{
-	const struct store_roster_log *row = store_roster_log_of(&layout->roster, log->first_group);
-	struct qr_log_settings wanted = log->settings;
-	struct qr_log_settings in_force;
-	bool is_less = false;
-
-	if (!store_section_find_settings((const char *)layout->sections.data, log->first_group,
-					 &in_force))
-		return false;
-	if (row != NULL) {
-		wanted = qr_settings_resolve(row->settings, &wanted);
-		in_force = qr_settings_resolve(row->settings, &in_force);
-	}
-	for (unsigned s = 0; s < QR_SETTING_COUNT; s++) {
-		/* A change of `compaction` can give an unchanged setting its effect. */
-		unsigned named = wanted.values[s] != in_force.values[s] ? s : QR_ROW_compaction;
-		const struct qr_setting *setting = &qr_settings[named];
-		uint64_t value = in_force.values[named];
-
-		if (keeps(&wanted, s) >= keeps(&in_force, s))
-			continue;
-		(void)printf("[log %s] WOULD DELETE RECORDS that the cluster kept. It had %s = ",
-			     log->name, setting->key);
-		if (setting->words != NULL) {
-			(void)printf("%s\n", setting->words[qr_earlier(value, setting->max)]);
-		} else {
-			(void)printf("%" PRIu64 "%s\n", value,
-				     value == 0 || named == QR_ROW_retention_bytes ? "" : "ms");
-		}
-		is_less = true;
-	}
-	return is_less;
-}
-
-enum qr_error tool_layout_check_file(struct restore *restore)
-{
-	const struct tool_options *options = restore->options;
-	const struct tool_layout *layout = &restore->layout;
-	bool is_less = false;
-
-	/*
-	 * The check of a backup does not concern this machine's file, unless `recover` rehearses.
-	 */
-	if (layout->sections.size_bytes == 0 || options->group_given ||
-	    (options->check && options->known == 0))
-		return QR_OK;
-	TOOL_EACH (const struct tool_configured, log, restore->names.configured) {
-		if (has_moved((const char *)layout->sections.data, log)) {
-			return store_problem_set(
-				&restore->problem, QR_CONFIG,
-				"[log %s] has moved in the configuration, and would get another "
-				"log's records: put the sections and their `partitions` back as "
-				"they were",
-				log->name);
-		}
-	}
-	TOOL_EACH (const struct tool_configured, log, restore->names.configured)
-		is_less |= log->first_group != 0 && keeps_less(layout, log);
-	if (!is_less || options->incomplete)
-		return QR_OK;
-	return store_problem_set(&restore->problem, QR_CONFLICT,
-				 "the configuration keeps less than the cluster did: put those "
-				 "values into it, or give the records up with --incomplete");
 }
 
 /* ---- writing ---- */

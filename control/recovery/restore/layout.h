@@ -29,13 +29,29 @@ QR_MUST_USE enum qr_error tool_layout_take(struct restore *restore,
 					   const uint8_t *bytes);
 /** Needs the choice. Errors: QR_FOREIGN  the backups belong to different histories. */
 QR_MUST_USE enum qr_error tool_layout_check_sources(struct restore *restore);
-/** Errors: QR_CONFIG  a section has moved; QR_CONFLICT  one keeps less, without --incomplete. */
-QR_MUST_USE enum qr_error tool_layout_check_file(struct restore *restore);
 /** Write the roster and the security mode. Errors: QR_NO_SPACE, QR_IO. */
 QR_MUST_USE enum qr_error tool_layout_save(struct restore *restore,
 					   struct store_directory *directory, bool is_governed);
 /** Remove what tool_layout_save has written. */
 void tool_layout_remove(int folder);
+
+/* ---- sections.c ---- */
+
+/** True if the restored node will start with the configuration that this program was given. */
+bool tool_layout_is_for_node(const struct restore *restore);
+/**
+ * Judge that configuration as the node will. This changes nothing but `restore->problem`.
+ * Errors: QR_CONFIG  a section has moved or was replaced; QR_CONFLICT  one keeps less, without
+ *         --incomplete.
+ */
+QR_MUST_USE enum qr_error tool_layout_check_file(struct restore *restore);
+/** Write the file `sections`. Errors: QR_IO. */
+QR_MUST_USE enum qr_error tool_sections_write(struct restore *restore, int folder);
+
+/* ---- mode.c ---- */
+
+/** Raise the layout's mode to the one that this machine has had, and say who will be served. */
+void tool_mode_decide(struct restore *restore);
 
 /* ---- hosts.c ---- */
 

@@ -43,6 +43,14 @@ void tool_restore_add_copy(struct restore *restore, uint32_t at, const struct co
 	}
 }
 
+const struct copy *tool_restore_find_copy(const struct restore *restore, qr_group group)
+{
+	uint32_t at = QR_SEARCH(restore->copies, restore->count, group, group);
+
+	return at < restore->count && restore->copies[at].group == group ? &restore->copies[at]
+									 : NULL;
+}
+
 static enum qr_error begin_group(struct restore *restore, struct store_backup_group *group)
 {
 	const struct tool_options *options = restore->options;
@@ -401,8 +409,10 @@ enum qr_error tool_restore_logs(struct restore *restore, const char *folder)
 		error = tool_layout_check_file(restore);
 	if (error == QR_OK)
 		error = tool_sizes_check_file(restore);
-	if (error == QR_OK)
+	if (error == QR_OK) {
+		tool_mode_decide(restore);
 		tool_hosts_place(restore);
+	}
 	for (struct copy *copy = restore->copies; copy != restore->copies + restore->count;
 	     copy++) {
 		if (error == QR_OK && restore->directory != NULL && !copy->is_discarded)

@@ -3,8 +3,6 @@
 
 #include "control/recovery/restore/events.h"
 
-#include "consensus/base/search.h"
-
 #include <inttypes.h>
 
 /** Read all offloaded records that the backup lacks. */
@@ -40,14 +38,6 @@ enum qr_error tool_losses_note_offloaded(struct restore *restore, struct copy *c
 	return error;
 }
 
-static const struct copy *find_copy(const struct restore *restore, qr_group group)
-{
-	uint32_t at = QR_SEARCH(restore->copies, restore->count, group, group);
-
-	return at < restore->count && restore->copies[at].group == group ? &restore->copies[at]
-									 : NULL;
-}
-
 static void note_missing(struct restore *restore, const char *name)
 {
 	(void)printf("%s: MISSING: only other nodes had it, or it was just created or deleted\n",
@@ -61,7 +51,8 @@ static void find_missing_created_logs(struct restore *restore)
 	TOOL_EACH (const struct tool_event, event, restore->plan.events) {
 		uint32_t found = 0;
 
-		while (found < event->count && find_copy(restore, event->first + found) != NULL)
+		while (found < event->count &&
+		       tool_restore_find_copy(restore, event->first + found) != NULL)
 			found++;
 		if (found < event->count && event->first >= QR_CREATED_FIRST &&
 		    !tool_names_has(&restore->names, event->first + found) &&
@@ -74,7 +65,7 @@ static void find_missing_created_logs(struct restore *restore)
 static void compare_with_point(struct restore *restore, const struct archive_point *point)
 {
 	TOOL_EACH (const struct archive_row, row, point->rows) {
-		const struct copy *copy = find_copy(restore, row->group);
+		const struct copy *copy = tool_restore_find_copy(restore, row->group);
 		qr_offset end = copy != NULL ? copy->end.last.offset : 0;
 
 		if (row->end.offset <= end || row->deleted_ns != 0 || row->name[0] == '_' ||
@@ -127,7 +118,8 @@ static void find_missing_control_log(struct restore *restore)
 {
 	TOOL_EACH (const struct tool_configured, log, restore->names.configured) {
 		if (log->first_group == 0 && log->partitions != 0 &&
-		    find_copy(restore, 0) == NULL && !tool_names_has(&restore->names, 0))
+		    tool_restore_find_copy(restore, 0) == NULL &&
+		    !tool_names_has(&restore->names, 0))
 			note_missing(restore, log->name);
 	}
 }
@@ -140,8 +132,11 @@ static void find_missing_logs(struct restore *restore)
 
 	tool_names_init_from(&restore->names, &restore->layout.roster,
 			     wants_all ? restore->cluster : 0);
+	if (wants_all && restore->layout.sections.size_bytes != 0)
+		tool_names_add_sections(&restore->names,
+					(const char *)restore->layout.sections.data);
 	TOOL_EACH (const struct tool_name, name, restore->names.partitions) {
-		if (find_copy(restore, name->group) == NULL)
+		if (tool_restore_find_copy(restore, name->group) == NULL)
 			note_missing(restore, name->text);
 	}
 	find_missing_control_log(restore);
