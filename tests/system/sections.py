@@ -75,6 +75,23 @@ def half_a_rename():
     nodes.wait_healthy()
 
 
+def a_recorded_rename():
+  """The control log takes a section's new name, so commands find the log, and the daemon still changes its node"""
+  with archiving.running(nodes=1, logs=("demo", "first")) as (nodes, daemons, _):
+    nodes.quorate("append", "first", input=b"one\n")
+    nodes.quorate("log", "alter", "demo", "--retention-bytes", "1G")  # This records all sections.
+    daemons.stop(1)
+    nodes.stop()
+    write(nodes, [("renamed", 1, "renamed_from = first\n")])
+    nodes.start()
+    daemons.start()
+    daemons.wait_ready()
+    nodes.quorate("log", "alter", "renamed", "--retention-bytes", "1G")
+    nodes.quorate("log", "create", "first")
+    equal([nodes.quorate("read", log).stdout for log in ("renamed", "first")], [b"one\n", b""], "the records")
+    check("log delete" not in daemons.output(1), daemons.output(1))
+
+
 def an_unwritable_list():
   """A node leaves an unchanged list alone, and starts with a warning if it cannot save a changed one"""
   with tap.small_cluster(nodes=1) as nodes:
@@ -145,4 +162,4 @@ def an_archive():
 
 
 if __name__ == "__main__":
-  tap.run([edits, half_a_rename, an_unwritable_list, a_new_disk, an_interrupted_start, an_absent_peer, an_archive])
+  tap.run([edits, half_a_rename, a_recorded_rename, an_unwritable_list, a_new_disk, an_interrupted_start, an_absent_peer, an_archive])

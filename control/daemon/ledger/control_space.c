@@ -33,7 +33,8 @@ bool ctl_control_is_urgent(const void *state, const struct ctl_ledger_record *re
 	if (strcmp(record->type, "archive.disable") == 0)
 		return ctl_state_held_timeline(state) != 0;
 	/* Deletions wait for what is read back from the nodes. */
-	if (strstr(record->type, ".adopt") != NULL || strcmp(record->type, "log.revise") == 0)
+	if (strstr(record->type, ".adopt") != NULL || strcmp(record->type, "log.revise") == 0 ||
+	    strcmp(record->type, "log.rename") == 0)
 		return true;
 	if (log == NULL) /* a configured log must be seeded before it can be altered */
 		return strcmp(record->type, "log.seed") == 0;

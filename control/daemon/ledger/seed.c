@@ -121,6 +121,15 @@ static void compare_key(char **lines, const char *key, const char *option,
 	}
 }
 
+static bool is_renamed(const struct dp_config *config, const char *name)
+{
+	for (uint32_t i = 0; i < config->log_count; i++) {
+		if (strcmp(config->logs[i].renamed_from, name) == 0)
+			return true;
+	}
+	return false;
+}
+
 static void compare_log(char **lines, const struct dp_config *config,
 			const struct ctl_state_log *log)
 {
@@ -187,7 +196,8 @@ char *ctl_seed_compare(const struct ctl_state *state, const struct dp_config *co
 		const struct ctl_state_log *log = ctl_state_log(state, i);
 		qr_group first = log->partitions[0].group;
 
-		if (first != 0 && first < CTL_STATE_GROUP_FIRST)
+		if (first != 0 && first < CTL_STATE_GROUP_FIRST &&
+		    (dp_config_log(config, log->name) != NULL || !is_renamed(config, log->name)))
 			compare_log(&lines, config, log);
 	}
 	return lines;

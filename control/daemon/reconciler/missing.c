@@ -140,12 +140,49 @@ static bool is_deletion_whole(const struct search *search, const struct ctl_stat
 	return true;
 }
 
+/* During a rename, the daemons of the two sides would undo each other's record. */
+static bool have_same_sections(const struct ctl_cluster *cluster)
+{
+	uint32_t known = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		uint32_t sum = cluster->members[i].delays.sections_sum;
+
+		if (sum != 0 && known != 0 && sum != known)
+			return false;
+		known = sum != 0 ? sum : known;
+	}
+	return true;
+}
+
+/* A node starts with a section's new name only if `renamed_from` has allowed that. */
+static void find_new_name(const struct search *search, const struct ctl_state_log *log)
+{
+	const struct dp_log_view *listed =
+		ctl_listing_find(search->node->listing, log->partitions[0].group);
+
+	if (listed == NULL || listed->log.partition != 0 ||
+	    strcmp(listed->log.name, log->name) == 0)
+		return;
+	if (!search->has_revisions) {
+		(void)snprintf(search->found->obstacle, sizeof(search->found->obstacle),
+			       "log '%s' was renamed, but the control log has its old name: run "
+			       "'quorate cluster upgrade'",
+			       log->name);
+	} else if (have_same_sections(search->node->cluster)) {
+		add_record(search, "log.rename",
+			   json_pack("{s:s, s:s}", "name", log->name, "to", listed->log.name));
+	}
+}
+
 static void check_known(const struct search *search, const struct ctl_state_log *log)
 {
 	qr_group group = log->partitions[0].group;
 
 	if (group == 0)
 		return;
+	if (group < CTL_STATE_GROUP_FIRST)
+		find_new_name(search, log);
 	if (!is_deleted_at_node(search, log)) {
 		(search->has_revisions ? find_newer_settings : find_commanded_settings)(search,
 											log);

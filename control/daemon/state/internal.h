@@ -176,6 +176,7 @@ void ctl_state_log_adopt(struct request *request);
 void ctl_state_log_seed(struct request *request);
 void ctl_state_log_alter(struct request *request);
 void ctl_state_log_revise(struct request *request);
+void ctl_state_log_rename(struct request *request);
 void ctl_state_log_grow(struct request *request);
 void ctl_state_log_close(struct request *request);
 void ctl_state_log_delete(struct request *request);

@@ -13,6 +13,7 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/configuration.h"
 #include "consensus/base/search.h"
+#include "consensus/base/text.h"
 #include "control/daemon/state/log_restore.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
@@ -186,7 +187,7 @@ static void take_out(struct ctl_state_log **logs, uint32_t count, const struct c
 		(count - place - 1) * sizeof(struct ctl_state_log *));
 }
 
-static void remove_log(struct ctl_state *state, struct ctl_state_log *log)
+static void take_out_log(struct ctl_state *state, const struct ctl_state_log *log)
 {
 	for (uint32_t i = 0, kept = 0; i < state->group_count; i++) {
 		if (state->owners[i].log != log)
@@ -196,6 +197,11 @@ static void remove_log(struct ctl_state *state, struct ctl_state_log *log)
 	take_out(state->made, state->log_count, log);
 	state->log_count--;
 	state->group_count -= log->partition_count;
+}
+
+static void remove_log(struct ctl_state *state, struct ctl_state_log *log)
+{
+	take_out_log(state, log);
 	ctl_state_log_free(log);
 }
 
@@ -674,6 +680,33 @@ void ctl_state_log_revise(struct request *request)
 		find(request->state, log->name)->settings = settings;
 		find(request->state, log->name)->revision = revision;
 	}
+}
+
+/* A section has another name by now. Its groups, settings and operations stay. */
+void ctl_state_log_rename(struct request *request)
+{
+	struct ctl_state *state = request->state;
+	struct ctl_state_log *log = named(request);
+	const char *name = "";
+
+	if (log == NULL || is_control_log(request, log) || !READ(request, TEXT, "to", &name) ||
+	    !name_is_free(request, name))
+		return;
+	if (!ctl_state_is_seed(log->partitions[0].group)) {
+		(void)ctl_state_refuse(
+			request->outcome, "bad-argument",
+			"log '%s' keeps its name: rename only logs of the configuration",
+			log->name);
+		return;
+	}
+	for (uint32_t i = 0; i < state->operation_count; i++) {
+		if (strcmp(state->operations[i]->log, log->name) == 0)
+			qr_text_copy(state->operations[i]->log, sizeof(log->name), name);
+	}
+	ctl_state_autopilot_forget_log(state, log->name);
+	take_out_log(state, log);
+	qr_text_copy(log->name, sizeof(log->name), name);
+	ctl_state_log_add(state, log);
 }
 
 /* It changes settings too, so that a request has all of its effect or none. */

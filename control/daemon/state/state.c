@@ -72,6 +72,7 @@ static const struct type types[] = {
 	 5},
 	{"log.grow", ctl_state_log_grow, {"name", "partitions", "placement"}, {"group"}, 5},
 	{"log.revise", ctl_state_log_revise, {"group", "revision"}, {NULL}, 8},
+	{"log.rename", ctl_state_log_rename, {"name", "to"}, {NULL}, 8},
 	{"log.close", ctl_state_log_close, {"name", "group"}, {NULL}, 8},
 	{"cluster.upgrade", ctl_state_cluster_upgrade, {NULL}, {NULL}, 8},
 	{"archive.adopt", ctl_state_archive_adopt, {"timeline"}, {NULL}, 8},

@@ -56,6 +56,7 @@ const SENTENCES = {
 	'log.create': args => `log ${args.name} created, ${many(args.partitions, 'partition')}`,
 	'log.alter': args => `log ${args.name}: other settings`,
 	'log.grow': args => `log ${args.name} grown to ${many(args.partitions, 'partition')}`,
+	'log.rename': args => `log ${args.name} renamed to ${args.to}`,
 	'log.close': args => `log ${args.name} is being deleted`,
 	'log.delete': args => `log ${args.name} deleted`,
 	'log.adopt': args => `log ${args.name} taken back`,

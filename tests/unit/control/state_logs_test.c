@@ -521,6 +521,23 @@ static void a_deletion_lasts_until_a_restore(void **state)
 	assert_int_equal(ctl_state_find_log(records.state, "a")->closing_ms, 0);
 }
 
+static void only_a_seeded_log_is_renamed(void **state)
+{
+	(void)state;
+	records.version = 8;
+	assert_true(records_apply(&records, "log.seed", "'name':'a','group':1,'placement':[[1]]")
+			    .accepted);
+	assert_true(records_apply(&records, "log.create", "'name':'b','placement':[[1]]").accepted);
+	expect_refused(records_apply(&records, "log.rename", "'name':'a','to':'b'"), "log-exists",
+		       "exists already");
+	expect_refused(records_apply(&records, "log.rename", "'name':'b','to':'c'"), "bad-argument",
+		       "keeps its name");
+	assert_true(records_apply(&records, "log.rename", "'name':'a','to':'c'").accepted);
+	assert_null(ctl_state_find_log(records.state, "a"));
+	assert_ptr_equal(ctl_state_find_log(records.state, "c"),
+			 ctl_state_find_group(records.state, 1, &(uint32_t){0}));
+}
+
 static uint64_t begin_restore(void)
 {
 	return operation_of(
@@ -599,6 +616,7 @@ int main(void)
 		TEST(a_restored_log_exists_once_all_members_have_its_files),
 		TEST(a_restore_with_different_files_frees_its_name_and_deletes_its_groups),
 		TEST(a_deletion_lasts_until_a_restore),
+		TEST(only_a_seeded_log_is_renamed),
 		TEST(retention_is_altered_one_or_both),
 		TEST(hosts_of_a_group_are_named_while_it_runs),
 		TEST(hosts_that_were_decided_on_too_long_ago_are_refused),
