@@ -600,6 +600,29 @@ static void a_restore_with_different_files_frees_its_name_and_deletes_its_groups
 	assert_false(ctl_state_is_deleted(records.state, 70002));
 }
 
+static struct ctl_outcome adopt_placed(const char *name, unsigned first)
+{
+	records.version = CTL_STATE_VERSION_REVISIONS;
+	return records_apply(&records, "log.restore",
+			     "'log':'%s','group':%u,'partitions':2,'nodes':[1],'placed':true", name,
+			     first);
+}
+
+static void placed_files_keep_their_groups_after_a_failure(void **state)
+{
+	uint64_t operation = operation_of(adopt_placed("back", 70000));
+
+	(void)state;
+	expect_refused(adopt_placed("other", 70001), "number-taken", "higher --first-group");
+	assert_true(records_apply(&records, "operation.end", "'operation':%llu,'result':'failed'",
+				  (unsigned long long)operation)
+			    .accepted);
+	assert_true(report_files(operation_of(adopt_placed("back", 70000)), 1, 0).accepted);
+	assert_int_equal(ctl_state_find_log(records.state, "back")->partitions[0].group, 70000);
+	expect_refused(adopt_placed("other", 69999), "number-taken", "higher --first-group");
+	expect_refused(adopt_placed("other", 5), "number-taken", "higher --first-group");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -615,6 +638,7 @@ int main(void)
 		TEST(a_log_that_has_grown_is_adopted_whole_or_in_parts),
 		TEST(a_restored_log_exists_once_all_members_have_its_files),
 		TEST(a_restore_with_different_files_frees_its_name_and_deletes_its_groups),
+		TEST(placed_files_keep_their_groups_after_a_failure),
 		TEST(a_deletion_lasts_until_a_restore),
 		TEST(only_a_seeded_log_is_renamed),
 		TEST(retention_is_altered_one_or_both),

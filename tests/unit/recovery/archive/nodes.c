@@ -1,8 +1,11 @@
 /* The nodes' files, as a round reads them. All replicas have the same entries and start. */
 #include "tests/unit/recovery/archive/world.h"
 
+#include "consensus/wire/level.h"
 #include "control/recovery/backup/backup.h"
+#include "control/recovery/backup/layout.h"
 #include "control/recovery/upload/scan.h"
+#include "storage/io/level.h"
 
 #include <stdarg.h>
 
@@ -54,6 +57,23 @@ bool store_directory_await_files(const struct store_directory *directory)
 {
 	(void)directory;
 	return true;
+}
+
+uint8_t store_level_load(const struct store_directory *directory)
+{
+	(void)directory;
+	return WIRE_LEVEL_NEWEST;
+}
+
+void tool_layout_encode(const struct tool_directory *directory, tool_layout_filter *is_wanted,
+			const void *context, struct archive_buffer *out)
+{
+	uint8_t block[STORE_BACKUP_BLOCK_BYTES];
+
+	(void)is_wanted, (void)context;
+	store_backup_layout_encode(
+		block, &(struct store_backup_layout){.cluster = directory->identity.cluster});
+	archive_buffer_add(out, block, sizeof(block));
 }
 
 enum qr_error tool_replica_look(const struct tool_directory *directory, qr_group group,
