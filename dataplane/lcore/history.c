@@ -6,6 +6,9 @@
  *   - in a directory without entries, a peer's history replaces it.
  *
  * A change is durable before the cores see it. After a crash, the node decides again.
+ *
+ * A node withdraws when it hears that a recovery has declared it lost. A file remembers that,
+ * because the survivors may be down at its next start.
  */
 #include "dataplane/lcore/history.h"
 
@@ -24,6 +27,14 @@ enum qr_error dp_host_load_history(struct dp_host *host, struct dp_problem *prob
 		return dp_host_explain(host, error, problem);
 	store_history_share(host->process->config.run_dir, host->node, &host->published->history);
 	host->history.eager_until_ns = dp_clock_now() + EAGER_NS;
+	host->published->is_replaced = store_history_is_replaced(host->directory.fd);
+	if (host->published->is_replaced) {
+		dp_warn("node %u serves no client: a recovery has declared it lost. Stop it, and "
+			"repeat that 'quorate recover --survivors' here. If the recovery was "
+			"undone, "
+			"remove %s/" STORE_HISTORY_REPLACED_FILE ", and restart the node",
+			host->node, host->config->data);
+	}
 	return QR_OK;
 }
 
@@ -98,11 +109,15 @@ bool dp_host_watch_history(struct dp_host *host)
 	} else if (is_open && next.history.origin == 0 && !heard.has_entries) {
 		/* The node joins the next history that is offered. */
 	} else if (heard.successors != 0 && !next.is_replaced) {
+		qr_node survivor = qr_nodes_take(&heard.successors);
+
 		next.is_replaced = true;
 		dp_host_publish(host, next);
+		if (store_history_mark_replaced(&host->directory, &host->cause) != QR_OK)
+			dp_warn("node %u: %s", host->node, host->cause.text);
 		dp_warn("node %u serves no client: it was declared lost when node %u was "
-			"recovered. Stop it, move %s aside, and start it again",
-			host->node, qr_nodes_take(&heard.successors), host->config->data);
+			"recovered. Stop it, and run 'quorate recover --survivors %u' here",
+			host->node, survivor, survivor);
 	} else if (!next.is_replaced) {
 		report_foreign(host, heard.foreign);
 	}

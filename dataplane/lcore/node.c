@@ -133,6 +133,7 @@ static enum qr_error build_core(struct dp_host *host, struct dp_runner *runner,
 
 	dp_plan_core(plan, host->node, runner->number, &config);
 	config.history = host->published->history;
+	config.roll_call_ns = qr_later(QR_SECOND, 2 * config.election_timeout_ns);
 	config.incarnation = host->incarnation;
 	config.direct_io = host->directory.direct;
 	config.unproven = host->directory.unproven;

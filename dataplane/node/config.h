@@ -76,6 +76,7 @@ struct dp_core_config {
 
 	qr_ns election_timeout_ns;
 	qr_ns heartbeat_interval_ns;
+	qr_ns roll_call_ns;	 /* how long a starting core's clients wait for its silent peers */
 	qr_ns retransmit_min_ns; /* floor of the retransmission timer: the scale of a round trip */
 
 	struct store_geometry geometry;

@@ -237,6 +237,8 @@ static void receive_group_request(struct dp_core *core, const struct dp_client_r
 	struct dp_group *group = dp_core_find_group(core, request->group);
 	const enum wire_type type = judged_type(request);
 
+	if (!dp_history_may_serve(core))
+		return; /* The client repeats its request, here or at another node. */
 	if (group == NULL) {
 		dp_core_drop(core, WIRE_DROP_UNKNOWN_GROUP);
 		decline_absent(core, NULL, request, from);

@@ -9,9 +9,11 @@
 #include "storage/io/copies.h"
 #include "storage/io/internal.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #define FILE_BYTES (STORE_HISTORY_AT + QR_HISTORY_BYTES)
@@ -86,6 +88,24 @@ enum qr_error store_history_save(struct store_directory *directory,
 	encode(history, bytes);
 	return io_copies_save(directory->fd, &files, &(struct io_copy){bytes, sizeof(bytes), 0},
 			      ret_problem);
+}
+
+enum qr_error store_history_mark_replaced(struct store_directory *directory,
+					  struct store_problem *ret_problem)
+{
+	int fd = openat(directory->fd, STORE_HISTORY_REPLACED_FILE,
+			O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0640);
+
+	if (fd >= 0 && close(fd) == 0 && fsync(directory->fd) == 0)
+		return QR_OK;
+	return store_problem_set(ret_problem, QR_IO,
+				 "the file '" STORE_HISTORY_REPLACED_FILE "' cannot be created: %s",
+				 strerrordesc_np(errno));
+}
+
+bool store_history_is_replaced(int folder)
+{
+	return faccessat(folder, STORE_HISTORY_REPLACED_FILE, F_OK, 0) == 0;
 }
 
 void store_history_share(const char *run_dir, qr_node node, const struct qr_history *history)

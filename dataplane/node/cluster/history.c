@@ -161,6 +161,15 @@ bool dp_history_admits(const struct dp_core *core, uint64_t tag, enum wire_sourc
 	       core->now_ns - history->closed_ns < OVERLAP_NS;
 }
 
+bool dp_history_may_serve(const struct dp_core *core)
+{
+	const struct dp_history *history = &core->cluster.history;
+
+	/* The main thread withdraws the node too, but only at its next look. */
+	return history->news.successors == 0 &&
+	       (history->has_called_roll || core->config.roll_call_ns == 0);
+}
+
 /* ---- sending ---- */
 
 static struct wire_history describe(const struct dp_core *core)
@@ -247,6 +256,33 @@ static void forget_silent_peers(struct dp_core *core)
 	}
 }
 
+/**
+ * Nodes that were declared lost may form a majority again. So a starting core asks each peer that
+ * it has not heard for its history, before it serves a client.
+ */
+static void call_roll(struct dp_core *core)
+{
+	struct dp_history *history = &core->cluster.history;
+	qr_nodes silent = 0;
+
+	if (history->first_turn_ns == 0)
+		history->first_turn_ns = core->now_ns;
+	for (qr_nodes left = dp_core_peers(core); left != 0;) {
+		qr_node node = qr_nodes_take(&left);
+
+		if (dp_core_find_peer(core, node)->received_ns == 0 &&
+		    history->foreign_ns[node] == 0)
+			silent |= qr_nodes_of(node);
+	}
+	history->has_called_roll =
+		silent == 0 || core->now_ns - history->first_turn_ns >= core->config.roll_call_ns;
+	if (history->has_called_roll || core->now_ns < history->quiet_until_ns)
+		return;
+	history->quiet_until_ns = core->now_ns + PAUSE_MIN_NS;
+	history->owed |= silent;
+	history->asked |= silent;
+}
+
 void dp_history_turn(struct dp_core *core)
 {
 	struct dp_history *history = &core->cluster.history;
@@ -264,6 +300,8 @@ void dp_history_turn(struct dp_core *core)
 		__atomic_store_n(&history->news.may_close, may_close(core), __ATOMIC_RELEASE);
 		look_for_entries(core);
 	}
+	if (!history->has_called_roll)
+		call_roll(core);
 	forget_silent_peers(core);
 	while (history->owed != 0) {
 		const struct dp_peer *peer = dp_core_find_peer(core, qr_nodes_take(&history->owed));

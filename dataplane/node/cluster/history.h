@@ -38,6 +38,8 @@ struct dp_history {
 	qr_ns round_at_ns;
 	qr_ns pause_ns; /* between rounds while the history is open */
 	qr_ns quiet_until_ns;
+	qr_ns first_turn_ns;
+	bool has_called_roll; /* all peers have answered since the start, or the time is up */
 	qr_ns foreign_ns[QR_NODE_MAX + 1]; /* when each of `news.foreign` was last introduced */
 	struct dp_history_news news;	   /* another thread reads these fields */
 };
@@ -46,6 +48,8 @@ struct dp_history {
 void dp_history_turn(struct dp_core *core);
 /** True if the core accepts a datagram with this tag from a client, or else from a peer. */
 bool dp_history_admits(const struct dp_core *core, uint64_t tag, enum wire_source source);
+/** False while a peer's history has replaced this one, or an unheard peer may yet say so. */
+bool dp_history_may_serve(const struct dp_core *core);
 /** A datagram from this peer had another tag. */
 void dp_history_doubt(struct dp_core *core, const struct dp_peer *peer);
 /** Take the messages of an authentic datagram that has WIRE_INTRODUCTION_TAG. */

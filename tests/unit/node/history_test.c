@@ -212,6 +212,69 @@ static void a_released_history_speaks_only_when_asked(void **state)
 	assert_int_equal(introductions, 1);
 }
 
+/** True if the core looks for the group of a client's request. */
+static bool serves(void)
+{
+	const struct wire_header header = {WIRE_FROM_CLIENT, .to = RIG_SELF,
+					   .cluster = RIG_CLUSTER};
+	uint64_t unknown = rig->core->stats.drops[WIRE_DROP_UNKNOWN_GROUP];
+	uint8_t bytes[RIG_TX_BYTES];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+
+	wire_begin(&writer);
+	wire_put_tail(&writer, 999, &(struct wire_tail){.request = 1});
+	dp_core_receive(rig->core, (struct qr_span){bytes, wire_finish(&writer, &header)},
+			(struct dp_address){.udp = 9, .port = 1}, rig->now_ns);
+	return rig->core->stats.drops[WIRE_DROP_UNKNOWN_GROUP] != unknown;
+}
+
+/** Start again, with a roll call of one second. */
+static void begin_roll_call(struct qr_history history)
+{
+	begin(history);
+	rig->core->config.roll_call_ns = SECOND;
+	rig->core->cluster.history.has_called_roll = false;
+	for (uint32_t p = 0; p < rig->core->peer_count; p++)
+		rig->core->peers[p].received_ns = 0;
+	turn();
+}
+
+static void a_starting_core_asks_its_peers_before_it_serves(void **state)
+{
+	(void)state;
+	begin_roll_call(released);
+	assert_int_equal(introductions, 2);
+	(void)meet(3, released);
+	assert_false(serves());
+	assert_true(accepts(1, &released));
+	turn();
+	assert_true(serves());
+}
+
+static void a_silent_peer_delays_clients_only_for_the_roll_call(void **state)
+{
+	(void)state;
+	begin_roll_call(founded);
+	for (unsigned step = 1; step <= 10; step++) {
+		assert_false(serves());
+		assert_int_equal(introductions, 2 * step);
+		rig->now_ns += SECOND / 10;
+		turn();
+	}
+	assert_true(serves());
+}
+
+static void a_core_stops_serving_as_soon_as_it_hears_a_survivor(void **state)
+{
+	(void)state;
+	begin_roll_call(founded);
+	(void)meet(3, founded);
+	(void)meet(1, decreed);
+	rig->now_ns += 2 * SECOND;
+	turn();
+	assert_false(serves());
+}
+
 /* Whatever peers say, a history keeps its origin, and an id once it has one. */
 static void introductions_never_move_a_core_to_another_history(void **state)
 {
@@ -246,6 +309,9 @@ int main(void)
 		cmocka_unit_test(an_empty_node_joins_no_peer_that_has_withdrawn),
 		cmocka_unit_test(only_the_lowest_node_draws_the_id),
 		cmocka_unit_test(a_released_history_speaks_only_when_asked),
+		cmocka_unit_test(a_starting_core_asks_its_peers_before_it_serves),
+		cmocka_unit_test(a_silent_peer_delays_clients_only_for_the_roll_call),
+		cmocka_unit_test(a_core_stops_serving_as_soon_as_it_hears_a_survivor),
 		cmocka_unit_test(introductions_never_move_a_core_to_another_history),
 	};
 
