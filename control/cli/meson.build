@@ -109,6 +109,7 @@ ctl_cli_sources = files(
   'records/tracker.c',
   'records/transaction.c',
   'records/transaction_run.c',
+  'recover/compare.c',
   'recover/control_log.c',
   'recover/exchange.c',
   'recover/node.c',

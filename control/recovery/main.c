@@ -252,6 +252,8 @@ static const struct command commands[] = {
 	 "Example:\n  quorate archive retire URL --archive-key archive.key --timeline ID --yes"},
 	{"create-key", 1, 1, tool_create_key, "FILE", "",
 	 "Create a key file for --archive-key.\vExample:\n  quorate-log create-key archive.key"},
+	{"list-nodes", 1, 1, .run = tool_list_nodes},
+	{"list-records", 1, 1, .run = tool_list_records},
 	{"restore-control", 1, 2, .run = tool_restore_control},
 	{.name = "archive round", .run = tool_archive_round},
 	{.name = "archive check", .run = tool_archive_check},

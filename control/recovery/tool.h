@@ -68,6 +68,8 @@ struct tool_options {
 int tool_verify(const struct tool_options *options);
 int tool_diff(const struct tool_options *options);
 int tool_dump(const struct tool_options *options);
+int tool_list_nodes(const struct tool_options *options);
+int tool_list_records(const struct tool_options *options);
 int tool_backup(const struct tool_options *options);
 int tool_restore(const struct tool_options *options);
 int tool_restore_control(const struct tool_options *options);

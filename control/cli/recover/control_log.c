@@ -2,6 +2,7 @@
 #include "control/cli/recover/recovery.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/history.h"
 
 /** Sets the ask's context if its node follows a leader of the control log, or is that leader. */
 static void take_control_row(struct dp_ask *ask, const struct dp_answer *answer)
@@ -43,7 +44,8 @@ static bool run_control_tool(struct ctl_recovery *recovery, qr_nodes voters, boo
 static bool plan_control_log(struct ctl_recovery *recovery, qr_nodes *ret_voters)
 {
 	const struct ctl_target *target = recovery->target;
-	struct dp_ask asks[CTL_TARGET_NODES_MAX];
+	struct dp_ask asks[CTL_RECOVERY_ASKS_MAX];
+	uint32_t count = ctl_recovery_list_peers(recovery, 0, asks);
 	qr_node witness = 0;
 
 	if (target->config->control_nodes == 0) {
@@ -57,10 +59,10 @@ static bool plan_control_log(struct ctl_recovery *recovery, qr_nodes *ret_voters
 			     recovery->place.data);
 		return false;
 	}
-	if (!ctl_recovery_ask_nodes(recovery, qr_nodes_of(recovery->node->node), asks,
-				    take_control_row))
+	ctl_history_follow(target->config, recovery->node->node);
+	if (!ctl_recovery_ask(recovery, asks, count, take_control_row))
 		return false;
-	for (uint32_t i = 0; i < target->node_count; i++)
+	for (uint32_t i = 0; i < count; i++)
 		witness = asks[i].context != NULL ? asks[i].node : witness;
 	*ret_voters = witness == 0 ? target->config->control_nodes : 0;
 	if (witness == 0) {

@@ -67,24 +67,48 @@ static bool restore(struct ctl_recovery *recovery)
 
 /* ---- a lost majority ---- */
 
-/** A node that answers is not lost, and its cluster may be serving. */
-static bool are_others_silent(const struct ctl_recovery *recovery)
+/**
+ * A node that answers is not lost, and its cluster may be serving. That holds whichever history it
+ * has, and also if it refuses this process.
+ */
+static bool are_others_silent(struct ctl_recovery *recovery)
 {
-	const struct ctl_target *target = recovery->target;
-	struct dp_ask asks[CTL_TARGET_NODES_MAX];
+	struct dp_ask asks[CTL_RECOVERY_ASKS_MAX];
+	uint32_t count = ctl_recovery_list_peers(recovery, recovery->choices->survivors, asks);
 
-	if (!ctl_recovery_ask_nodes(recovery, recovery->choices->survivors, asks, NULL))
+	if (!ctl_recovery_ask(recovery, asks, count, NULL))
 		return false;
-	for (uint32_t i = 0; i < target->node_count; i++) {
-		if (asks[i].done && !qr_nodes_has(recovery->choices->survivors, asks[i].node)) {
+	for (uint32_t i = 0; i < count; i++) {
+		if (asks[i].strange != QR_OK && asks[i].strange != QR_FOREIGN &&
+		    asks[i].from == 0) {
+			ctl_complain("node %u cannot be asked whether it runs: put your copy of "
+				     "the cluster's key file at %s",
+				     asks[i].node, recovery->target->config->security_key);
+			return false;
+		}
+		if (asks[i].done || (asks[i].strange != QR_OK && asks[i].strange != QR_FOREIGN)) {
 			ctl_complain(
 				"node %u runs: name it among the survivors if it has its data, "
 				"and stop it in either case",
 				asks[i].node);
 			return false;
 		}
+		recovery->lost |= qr_nodes_of(asks[i].node);
 	}
 	return true;
+}
+
+static void warn_of_return(const struct ctl_recovery *recovery)
+{
+	bool is_one = qr_nodes_count(recovery->lost) == 1;
+
+	if (recovery->lost == 0)
+		return;
+	(void)printf("%s %s %s abandoned. A lost node that starts while it reaches no survivor may "
+		     "acknowledge records that the cluster will lack. Run this command on each "
+		     "machine that returns: it names such records, and keeps them.\n",
+		     is_one ? "Node" : "Nodes", ctl_units_nodes(recovery->lost).text,
+		     is_one ? "is" : "are");
 }
 
 static bool back_up(struct ctl_recovery *recovery, const struct ctl_exchange *exchange,
@@ -166,7 +190,7 @@ static bool must_ask(const struct ctl_recovery *recovery)
 	       !recovery->arguments->dry_run;
 }
 
-static bool may_begin(const struct ctl_recovery *recovery)
+static bool may_begin(struct ctl_recovery *recovery)
 {
 	const struct dp_config *config = recovery->target->config;
 	const struct ctl_place *place = &recovery->place;
@@ -210,18 +234,33 @@ static bool prepare(struct ctl_recovery *recovery)
 
 	if ((!is_dry || is_survivor(recovery)) && !ctl_place_begin(&recovery->place, has_source))
 		return false;
+	if (is_survivor(recovery) ? !restore_survivors(recovery) : has_source && !restore(recovery))
+		return false;
 	if (has_source || is_survivor(recovery)) {
-		if (!(has_source ? restore(recovery) : restore_survivors(recovery)))
-			return false;
 		(void)printf(
 			"Offsets and fencing epochs beyond the restored ends will be given out "
 			"again: reset what other systems have stored of them.\n");
-		return true;
+	} else {
+		(void)printf("Node %u is no survivor, so it starts empty: the records that only it "
+			     "has are "
+			     "lost.\n",
+			     recovery->node->node);
 	}
-	(void)printf("Node %u is no survivor, so it starts empty: the records that only it has are "
-		     "lost.\n",
-		     recovery->node->node);
-	return is_dry || ctl_place_declare_lost(&recovery->place);
+	warn_of_return(recovery);
+	if (!is_survivor(recovery) && recovery->place.has_logs && !recovery->choices->is_trial)
+		ctl_recovery_compare(recovery);
+	return has_source || is_survivor(recovery) || is_dry ||
+	       ctl_place_declare_lost(&recovery->place);
+}
+
+/** A lost node may have returned during the exchange, or while the operator read the losses. */
+static bool may_replace(struct ctl_recovery *recovery)
+{
+	if (must_ask(recovery) &&
+	    !ctl_confirm(NULL, "Accept these losses, and move the old files in %s aside? [y/N] ",
+			 recovery->place.data))
+		return false;
+	return !is_survivor(recovery) || are_others_silent(recovery);
 }
 
 bool ctl_recover_node(struct ctl_recovery *recovery)
@@ -232,10 +271,7 @@ bool ctl_recover_node(struct ctl_recovery *recovery)
 	if (!may_begin(recovery))
 		return false;
 	is_prepared = prepare(recovery);
-	if (is_prepared && !recovery->arguments->dry_run &&
-	    (!must_ask(recovery) ||
-	     ctl_confirm(NULL, "Accept these losses, and move the old files in %s aside? [y/N] ",
-			 place->data))) {
+	if (is_prepared && !recovery->arguments->dry_run && may_replace(recovery)) {
 		if (!ctl_place_replace(place))
 			return false;
 		ctl_recovery_print_next_steps(

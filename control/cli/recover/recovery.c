@@ -3,11 +3,12 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/programs.h"
 #include "control/shared/cluster/access.h"
-#include "control/shared/cluster/history.h"
 
+#include "consensus/base/address.h"
 #include "consensus/base/assert.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -45,39 +46,103 @@ void ctl_recovery_begin_command(struct ctl_recovery *recovery, const char *verb)
 	ctl_recovery_add(recovery, "%s", verb);
 }
 
-bool ctl_recovery_run_command(struct ctl_recovery *recovery)
+/** @param output  becomes its standard output. Returns its process, or -1. */
+static pid_t start_command(struct ctl_recovery *recovery, int output)
 {
-	int status = -1;
 	pid_t child;
 
 	recovery->words[recovery->word_count] = NULL;
 	(void)fflush(stdout);
 	child = ctl_programs_fork(SIGKILL);
-	if (child == 0)
+	if (child == 0) {
+		(void)dup2(output, STDOUT_FILENO);
 		_exit((int)ctl_launch_program("storage", (const char *const *)recovery->words));
-	if (child < 0 || waitpid(child, &status, 0) < 0)
-		ctl_complain("quorate-log cannot be run: %s", strerrordesc_np(errno));
+	}
 	while (recovery->word_count != 0)
 		free(recovery->words[--recovery->word_count]);
+	return child;
+}
+
+static bool has_succeeded(pid_t child)
+{
+	int status = -1;
+
+	if (child < 0 || waitpid(child, &status, 0) < 0)
+		ctl_complain("quorate-log cannot be run: %s", strerrordesc_np(errno));
 	return status == 0;
 }
 
-bool ctl_recovery_ask_nodes(const struct ctl_recovery *recovery, qr_nodes skipped,
-			    struct dp_ask *asks, dp_take_fn take)
+bool ctl_recovery_run_command(struct ctl_recovery *recovery)
+{
+	return has_succeeded(start_command(recovery, STDOUT_FILENO));
+}
+
+bool ctl_recovery_read_command(struct ctl_recovery *recovery,
+			       void (*take)(void *context, char *line), void *context)
+{
+	char line[256];
+	FILE *stream;
+	pid_t child;
+	int ends[2];
+
+	if (pipe2(ends, O_CLOEXEC) != 0 || (stream = fdopen(ends[0], "r")) == NULL)
+		return has_succeeded(-1);
+	child = start_command(recovery, ends[1]);
+	(void)close(ends[1]);
+	while (fgets(line, sizeof(line), stream) != NULL) {
+		line[strcspn(line, "\n")] = '\0';
+		take(context, line);
+	}
+	(void)fclose(stream);
+	return has_succeeded(child);
+}
+
+struct peers {
+	qr_nodes skipped;
+	struct dp_ask *asks;
+	uint32_t count;
+};
+
+static void add_peer(struct peers *peers, qr_node node, struct qr_ip ip, uint16_t port)
+{
+	QR_ASSERT(peers->count < CTL_RECOVERY_ASKS_MAX);
+	if (!qr_nodes_has(peers->skipped, node))
+		peers->asks[peers->count++] =
+			(struct dp_ask){ip, port, node, WIRE_STATUS, .first = WIRE_REPLICA_ROWS};
+}
+
+/** Take a line of `quorate-log list-nodes`. */
+static void take_peer(void *context, char *line)
+{
+	qr_node node = (qr_node)strtoul(line, &line, 10);
+	uint16_t port = (uint16_t)strtoul(line, &line, 10);
+	struct qr_ip ip;
+
+	if (qr_ip_read(line + strspn(line, " "), &ip))
+		add_peer(context, node, ip, port);
+}
+
+uint32_t ctl_recovery_list_peers(struct ctl_recovery *recovery, qr_nodes skipped,
+				 struct dp_ask ret_asks[CTL_RECOVERY_ASKS_MAX])
 {
 	const struct ctl_target *target = recovery->target;
+	struct peers peers = {skipped | qr_nodes_of(recovery->node->node), .asks = ret_asks};
 
-	for (uint32_t i = 0; i < target->node_count; i++) {
-		asks[i] = (struct dp_ask){target->nodes[i].ip,
-					  target->nodes[i].port,
-					  target->nodes[i].node,
-					  WIRE_STATUS,
-					  .first = WIRE_REPLICA_ROWS,
-					  .done = qr_nodes_has(skipped, target->nodes[i].node)};
-	}
-	ctl_history_follow(target->config, recovery->node->node);
-	ctl_access_init(target, 0);
-	return ctl_query(target->cluster, asks, target->node_count, PATIENCE_NS, take) == QR_OK;
+	for (uint32_t i = 0; i < target->node_count; i++)
+		add_peer(&peers, target->nodes[i].node, target->nodes[i].ip, target->nodes[i].port);
+	ctl_recovery_begin_command(recovery, "list-nodes");
+	ctl_recovery_add(recovery, "--");
+	ctl_recovery_add(recovery, "%s", recovery->place.data);
+	(void)ctl_recovery_read_command(recovery, take_peer, &peers);
+	return peers.count;
+}
+
+bool ctl_recovery_ask(const struct ctl_recovery *recovery, struct dp_ask *asks, uint32_t count,
+		      dp_take_fn take)
+{
+	/* The key suffices, whereas a person's login needs a control daemon. */
+	ctl_access_init(recovery->target, recovery->node->node);
+	return ctl_query(recovery->target->cluster, asks, count, PATIENCE_NS, take) == QR_OK;
 }
 
 void ctl_recovery_print_next_steps(const struct ctl_recovery *recovery, const char *when)

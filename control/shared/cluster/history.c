@@ -63,6 +63,11 @@ bool ctl_history_is_known(void)
 	return has_own || has_heard;
 }
 
+void ctl_history_bind(uint64_t origin)
+{
+	__atomic_store_n(&tag, origin, __ATOMIC_RELAXED);
+}
+
 const uint64_t *ctl_history_tag(void)
 {
 	return &tag;

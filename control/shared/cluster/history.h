@@ -12,6 +12,8 @@
 void ctl_history_follow(const struct dp_config *config, qr_node node);
 /** A node has reported its origin. That counts while the own node's is not known. Any thread. */
 void ctl_history_hear(uint64_t origin);
+/** Reach only the nodes whose history has this origin, or all nodes if it is 0. */
+void ctl_history_bind(uint64_t origin);
 /** For struct dp_identity. The tag is 0 until a history is known. */
 const uint64_t *ctl_history_tag(void);
 /** Any thread, like the next functions. */
