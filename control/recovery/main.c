@@ -179,6 +179,7 @@ static const struct ctl_usage_item items[] = {
 	{"trial", 0, NULL, "restore a copy that never uses the archive", AT(trial), NULL},
 	{"segment", 0, "BYTES", "the configured size of a segment", AT(segment_bytes), read_number},
 	{"stride", 0, "BYTES", "the configured size of a stride", AT(stride_bytes), read_number},
+	{"has-key", 0, NULL, "the machine has the cluster's key file", AT(has_key), NULL},
 	{"yes", 'y', NULL, "confirm the deletion", AT(yes), NULL},
 	{"force", 0, NULL, "delete even if the timeline may be in use", AT(force), NULL},
 };
@@ -254,7 +255,7 @@ static const struct command commands[] = {
 	 "Create a key file for --archive-key.\vExample:\n  quorate-log create-key archive.key"},
 	{"list-nodes", 1, 1, .run = tool_list_nodes},
 	{"list-records", 1, 1, .run = tool_list_records},
-	{"restore-control", 1, 2, .run = tool_restore_control},
+	{"restore-control", 1, TOOL_DIRECTORIES_MAX, .run = tool_restore_control},
 	{.name = "archive round", .run = tool_archive_round},
 	{.name = "archive check", .run = tool_archive_check},
 	{.name = "archive serve", .run = tool_archive_serve},

@@ -45,6 +45,7 @@ struct tool_options {
 	enum tool_cut cut;
 	uint64_t segment_bytes; /* restore-control: for a log without a backup */
 	uint64_t stride_bytes;
+	bool has_key;		  /* restore-control: the machine has the cluster's key file */
 	struct seal_keyring keys; /* from --archive-key; empty without it */
 
 	/* For reading an archive; NULL or 0: not given. */

@@ -642,7 +642,7 @@ Many commands have these options:
 	- *--archive*=_URL_: restore this archive
 	- *--archive-key*=_FILE_: the key of the archive, or of encrypted backups
 	- *--at*=_TIME_: the archive's state at this time; default: the newest
-	- *--control-log*: replace only the control log, by that of BACKUP or by an empty one
+	- *--control-log*: replace only the control log, by that of the backups or by an empty one
 	- *--cut*=_MODE_: whole, partial or none: what to do about torn transactions
 	- *--incomplete*: accept missing logs, and partitions that end early
 	- *--node*=_N_: the node to rebuild; default: the one with this machine's address

@@ -11,6 +11,7 @@ import subprocess
 import tap  # first: it makes scripts/ importable
 import archiving
 import callers
+import controld
 from cluster import wait_for
 from recover import append, halt, read, recover
 from tap import check, equal
@@ -126,6 +127,37 @@ def test_no_backup(site):
   check(mode == "required" and int(later_floor) > floor + 1000, f"earlier tickets are valid: {mode} {later_floor}")
 
 
+def test_unproven_tail():
+  """A change that only one stopped node has received is no part of the new control log, unless a quorum's backups decide so"""
+  with tap.small_cluster({**tap.STEADY, "control": {"nodes": "1,2,3"}}, security="key") as nodes, controld.Daemons(nodes) as daemons:
+    site = callers.Site(nodes, daemons)
+    start(site, 1, 2, 3)
+    site.user("proven")
+    nodes.wait_converged("_control")
+    leader = nodes.leader("_control")
+    others = [node for node in nodes.nodes if node != leader]
+    halt(nodes, daemons, *others)
+    with nodes.popen("--api", f"{nodes.directory}/run/control-{leader}.sock", "role", "create", "unproven", stderr=subprocess.DEVNULL) as change:
+      with contextlib.suppress(subprocess.TimeoutExpired):
+        change.wait(2)
+      halt(nodes, daemons, leader)
+      change.kill()
+    files = [f"{nodes.directory}/{node}.backup" for node in (leader, *others)]
+    for node, file in zip((leader, *others), files, strict=True):
+      nodes.quorate("backup", nodes.data(node), "--incomplete", "-o", file)
+    check("LEFT OUT" in (said := recover(nodes, leader, "--control-log", files[0], "--yes", status=1)), said)
+    check("LEFT OUT" not in (said := recover(nodes, leader, "--control-log", *files, "--dry-run")), said)
+    for node in nodes.nodes:  # As after a restore from the archive, whose daemons have not run yet.
+      for name in glob.glob(f"{nodes.data(node)}/policy*"):
+        os.remove(name)
+      pathlib.Path(nodes.data(node), "policy-awaited").touch()
+      recover(nodes, node, "--control-log", files[0], "--yes", "--incomplete")
+    start(site, 1, 2, 3)
+    equal(users(site), ["proven"], "the users")
+    equal(site.local().ask("get", "/v1/roles/unproven?fresh=1").status, 404, "the role that was never committed")
+    equal(site.api().ask("get", "/v1/logs").status, 401, "a request without credentials")
+
+
 def test_other_voters(site):
   """The file chooses the voters, so the control log needs none of the backup's; a backup from before a restore is refused"""
   nodes = site.nodes
@@ -148,4 +180,4 @@ def test_other_voters(site):
 
 
 if __name__ == "__main__":
-  tap.run([test_backup, test_no_backup, test_other_voters], production)
+  tap.run([test_backup, test_no_backup, test_unproven_tail, test_other_voters], production)

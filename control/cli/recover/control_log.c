@@ -4,6 +4,8 @@
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/history.h"
 
+#include <unistd.h>
+
 /** Sets the ask's context if its node follows a leader of the control log, or is that leader. */
 static void take_control_row(struct dp_ask *ask, const struct dp_answer *answer)
 {
@@ -32,11 +34,13 @@ static bool run_control_tool(struct ctl_recovery *recovery, qr_nodes voters, boo
 				voters != 0 ? ctl_units_nodes(voters).text : NULL);
 	ctl_recovery_add_option(recovery, "archive-key", recovery->choices->key);
 	ctl_recovery_add_option(recovery, "output", only_checks ? NULL : recovery->place.aside);
+	ctl_recovery_add_flag(recovery, "incomplete", recovery->choices->is_incomplete);
+	ctl_recovery_add_flag(recovery, "has-key", access(config->security_key, F_OK) == 0);
 	ctl_recovery_add_flag(recovery, "check", only_checks);
 	ctl_recovery_add(recovery, "--");
 	ctl_recovery_add(recovery, "%s", recovery->place.data);
-	if (recovery->choices->directory_count != 0)
-		ctl_recovery_add(recovery, "%s", recovery->choices->directories[0]);
+	for (size_t i = 0; i < recovery->choices->directory_count; i++)
+		ctl_recovery_add(recovery, "%s", recovery->choices->directories[i]);
 	return ctl_recovery_run_command(recovery);
 }
 

@@ -99,13 +99,12 @@ static void check(void *context, const struct argp_state *state)
 	bool has_source = choices->archive != NULL || arguments->own->directory_count != 0;
 
 	if (choices->is_control_log) {
-		if (choices->directory_count > 1 || choices->archive != NULL ||
-		    choices->survivors != 0 || choices->at_ns != 0 || choices->timeline != NULL ||
-		    choices->cut != NULL || choices->is_trial || choices->is_incomplete ||
+		if (choices->archive != NULL || choices->survivors != 0 || choices->at_ns != 0 ||
+		    choices->timeline != NULL || choices->cut != NULL || choices->is_trial ||
 		    choices->accepts_damage) {
 			ctl_usage_refuse(
 				state,
-				"--control-log takes at most one backup, and its --archive-key");
+				"--control-log takes only backups, --archive-key and --incomplete");
 		}
 		return;
 	}
@@ -137,7 +136,7 @@ static const struct ctl_usage_item items[] = {
 	{"up-to-damage", 0, NULL, "with --survivors: end a log before a damaged entry",
 	 CTL_AT_OWN(accepts_damage), NULL},
 	{"control-log", 0, NULL,
-	 "replace only the control log, by that of BACKUP or by an empty one",
+	 "replace only the control log, by that of the backups or by an empty one",
 	 CTL_AT_OWN(is_control_log), NULL},
 	{"cut", 0, "MODE", "whole, partial or none: what to do about torn transactions",
 	 CTL_AT_OWN(cut), NULL},

@@ -4,6 +4,7 @@
  */
 #include "control/recovery/restore/choice.h"
 
+#include "consensus/base/assert.h"
 #include "consensus/base/search.h"
 #include "control/recovery/backup/backup.h"
 #include "control/recovery/backup/members.h"
@@ -17,6 +18,7 @@
 /** The backup that is being read. */
 struct reading {
 	uint32_t backup;
+	qr_index last;			       /* sessions are followed up to this entry */
 	struct store_backup_group group;       /* the one under way */
 	struct qr_configuration configuration; /* the latest that came of it */
 	uint64_t session;		       /* likewise: see note_changes */
@@ -152,7 +154,7 @@ static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 		return QR_OK;
 	case STORE_BACKUP_ENTRY:
 		(void)tool_members_read_entry(&reading->configuration, &item->entry, bytes);
-		if (item->entry.kind == QR_ENTRY_SESSION)
+		if (item->entry.kind == QR_ENTRY_SESSION && item->entry.index <= reading->last)
 			note_changes(reading, tool_payload(&item->entry, bytes));
 		if (reading->group.group == 0) {
 			tool_events_visit(&item->entry, tool_payload(&item->entry, bytes),
@@ -171,10 +173,9 @@ static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 	}
 }
 
-static enum qr_error read_one(struct tool_choice *choice, uint32_t backup, struct tool_input *input,
-			      struct store_problem *problem)
+static enum qr_error read_one(struct tool_choice *choice, struct reading reading,
+			      struct tool_input *input, struct store_problem *problem)
 {
-	struct reading reading = {.backup = backup};
 	struct store_backup_item item;
 	enum qr_error error;
 	uint8_t *bytes;
@@ -211,11 +212,29 @@ enum qr_error tool_choice_make(const char *const *paths, uint32_t count,
 
 		if (error != QR_OK)
 			return error;
-		error = read_one(ret_choice, backup, &input, ret_problem);
+		error = read_one(ret_choice, (struct reading){backup, .last = UINT64_MAX}, &input,
+				 ret_problem);
 		tool_input_close(&input);
 		if (error != QR_OK)
 			return error;
 	}
 	tool_claims_sort(&ret_choice->claims);
 	return QR_OK;
+}
+
+enum qr_error tool_choice_find_session(const char *path, const struct seal_keyring *keys,
+				       qr_index last, uint64_t *ret_session,
+				       struct store_problem *ret_problem)
+{
+	static struct tool_choice choice;
+	struct tool_input input;
+	enum qr_error error = tool_input_open(&input, path, keys, ret_problem);
+
+	QR_ASSERT(choice.group_count == 0);
+	if (error != QR_OK)
+		return error;
+	error = read_one(&choice, (struct reading){.last = last}, &input, ret_problem);
+	tool_input_close(&input);
+	*ret_session = choice.groups[0].session;
+	return error;
 }

@@ -54,6 +54,11 @@ QR_MUST_USE enum qr_error tool_choice_make(const char *const *paths, uint32_t co
 					   const struct seal_keyring *keys,
 					   struct tool_choice *ret_choice,
 					   struct store_problem *ret_problem);
+/** The `session` of a backup's control log if that is cut after `last`. Call it at most once. */
+QR_MUST_USE enum qr_error tool_choice_find_session(const char *path,
+						   const struct seal_keyring *keys, qr_index last,
+						   uint64_t *ret_session,
+						   struct store_problem *ret_problem);
 /** The members that a snapshot or an entry names, if any. */
 qr_nodes tool_choice_members(const struct store_backup_item *item, const uint8_t *bytes);
 /** The one that has a group; NULL: none. */

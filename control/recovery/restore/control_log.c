@@ -1,15 +1,14 @@
 /*
  * quorate-log restore-control: the work of `quorate recover --control-log` in a stopped node's
- * directory. It replaces the control log by that of a backup, or by an empty one, and appends a
- * decree that is the same on all nodes. It changes no other log.
+ * directory. It replaces the control log by that of backups, as any restore of one group would
+ * write it, or by an empty one. A decree follows that is the same on all nodes. No other log changes.
  *
  * The new log is written into the folder for the old files, and one rename exchanges the two. So a
  * crash leaves the old control log or the new one, and the command can be repeated.
  */
 #include "control/recovery/archive/catalog.h"
 #include "control/recovery/backup/backup.h"
-#include "control/recovery/restore/decree.h"
-#include "control/recovery/tool.h"
+#include "control/recovery/restore/internal.h"
 
 #include "consensus/base/assert.h"
 #include "consensus/seal/policy.h"
@@ -24,24 +23,20 @@
 
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 
 #define CONTROL_GROUP 0
-/* A replica that has missed the recovery must not win an election with the lost log's terms. */
-#define TERM_GAP ((qr_term)1 << 24)
 
 struct job {
-	const struct tool_options *options;
-	const char *backup; /* NULL: the control log begins empty */
+	const struct tool_options *options; /* the operands are the directory and the backups */
+	struct tool_options backups;	    /* those of the restore */
 	struct store_directory node;
-	struct store_directory aside; /* fd -1: nothing is written */
+	struct store_directory aside;
 	struct qr_history history;
-	enum seal_mode mode;
 	struct store_roster roster;
-	struct tool_choice choice;
-	struct tool_restored restored;
-	struct store_backup_end end; /* of the backup's control log */
-	uint64_t backup_ns;
+	struct restore restore;
+	uint64_t chain; /* of the new log */
 	struct store_problem problem;
 };
 
@@ -52,14 +47,22 @@ static enum qr_error fail(struct job *job, const char *what)
 
 /* ---- what the node knows ---- */
 
+/** A node that awaits its mode requires credentials if it has a key, and so must the new log. */
 static enum qr_error read_mode(struct job *job)
 {
 	static struct store_policy policy;
+	enum seal_mode *mode = &job->restore.decree.mode;
 	enum qr_error error = store_policy_read(job->node.fd, &policy, &job->problem);
 
 	policy.text[strcspn(policy.text, " ")] = '\0';
-	if (error == QR_OK && policy.serial != 0 && !seal_mode_read(policy.text, &job->mode))
-		job->mode = SEAL_MODE_REQUIRED;
+	if (error == QR_OK &&
+	    (policy.serial != 0 ? !seal_mode_read(policy.text, mode)
+				: job->options->has_key && store_policy_is_awaited(job->node.fd))) {
+		*mode = SEAL_MODE_REQUIRED;
+		if (job->options->check)
+			(void)printf("This node does not know the security mode, so the cluster "
+				     "will require credentials.\n");
+	}
 	return error;
 }
 
@@ -115,112 +118,93 @@ static qr_offset measure_replica(const struct tool_directory *directory)
 /* ---- the new log ---- */
 
 /** Another history has used the same group numbers for other logs, and may have deleted those. */
-static enum qr_error check_source(struct job *job, const struct store_backup_item *item,
-				  bool *has_history)
+static bool is_foreign(const struct job *job, const struct tool_origin *source)
 {
-	bool is_foreign = false;
-
-	if (item->kind == STORE_BACKUP_HEADER) {
-		job->backup_ns = item->header.time_ns;
-		is_foreign = item->header.cluster != job->node.identity.cluster;
-	} else if (item->kind == STORE_BACKUP_LAYOUT) {
-		*has_history = true;
-		is_foreign = item->layout.history.origin != job->history.origin ||
-			     (!qr_history_is_open(&item->layout.history) &&
-			      !qr_history_fits(&item->layout.history, &job->history));
-	} else if (item->kind == STORE_BACKUP_TRAILER && !*has_history) {
-		is_foreign = job->history.origin != 0 && job->backup_ns < job->history.begun_ns;
-	}
-	if (!is_foreign)
-		return QR_OK;
-	return store_problem_set(
-		&job->problem, QR_FOREIGN,
-		"%.100s is of another cluster, or from before this one was restored: "
-		"name a later backup of this cluster, or none",
-		job->backup);
+	if (!source->has_history)
+		return job->history.origin != 0 && source->begun_ns < job->history.begun_ns;
+	return source->history.origin != job->history.origin ||
+	       (!qr_history_is_open(&source->history) &&
+		!qr_history_fits(&source->history, &job->history));
 }
 
-static enum qr_error write_item(struct job *job, struct store_backup_item *item, uint8_t *bytes)
+/** Decide on the backups' control log, and write it if the restore has a directory. */
+static enum qr_error read_backups(struct job *job)
 {
-	if (item->kind == STORE_BACKUP_GROUP)
-		return tool_restored_group(&job->restored, &item->group);
-	if (item->kind == STORE_BACKUP_SNAPSHOT)
-		return tool_restored_snapshot(&job->restored, &item->snapshot, bytes);
-	return item->kind == STORE_BACKUP_ENTRY
-		       ? tool_restored_entry(&job->restored, &item->entry, bytes)
-		       : QR_OK;
+	struct restore *restore = &job->restore;
+	const char *const *paths = job->backups.operands;
+	enum qr_error error = tool_choice_make(paths, restore->backup_count, &job->backups.keys,
+					       &restore->choice, &job->problem);
+
+	for (uint32_t b = 0; error == QR_OK && b < restore->backup_count; b++) {
+		if (restore->choice.cluster != job->node.identity.cluster ||
+		    is_foreign(job, &restore->choice.origins[b])) {
+			error = store_problem_set(&job->problem, QR_FOREIGN,
+						  "%.100s is of another cluster, or from before "
+						  "this one was restored: "
+						  "name a later backup of this cluster, or none",
+						  paths[b]);
+		}
+	}
+	if (error == QR_OK && tool_choice_find(&restore->choice, CONTROL_GROUP) == NULL) {
+		error = store_problem_set(&job->problem, QR_CONFIG,
+					  "%.120s has no control log: name the backup of a node "
+					  "that held it, or none",
+					  paths[0]);
+	}
+	if (error == QR_OK &&
+	    (error = tool_restore_logs(restore, tool_temporary_folder())) != QR_OK)
+		job->problem = restore->problem;
+	job->chain = restore->copies[0].restored.chain;
+	return error;
 }
 
-/** Check the whole backup, and write its control log if there is a folder for it. */
-static enum qr_error read_backup(struct job *job)
-{
-	struct store_backup_item item;
-	struct tool_input input;
-	bool has_history = false;
-	bool is_control = false;
-	uint8_t *bytes;
-	enum qr_error error =
-		tool_input_open(&input, job->backup, &job->options->keys, &job->problem);
-
-	if (error != QR_OK)
-		return error;
-	while (error == QR_OK &&
-	       (error = tool_input_next(&input, &item, &bytes, &job->problem)) == QR_OK) {
-		error = check_source(job, &item, &has_history);
-		if (item.kind == STORE_BACKUP_GROUP)
-			is_control = item.group.group == CONTROL_GROUP;
-		if (is_control && item.kind == STORE_BACKUP_END)
-			job->end = item.end;
-		if (error == QR_OK && is_control && job->aside.fd >= 0 &&
-		    (error = write_item(job, &item, bytes)) != QR_OK)
-			job->problem = job->restored.problem;
-	}
-	tool_input_close(&input);
-	if (error == QR_NOT_FOUND && job->end.last.index == 0) {
-		return store_problem_set(
-			&job->problem, QR_CONFIG,
-			"%.120s has no control log: name the backup of a node that "
-			"held it, or none",
-			job->backup);
-	}
-	return error == QR_NOT_FOUND ? QR_OK : error;
-}
-
-static enum qr_error write_log(struct job *job)
+static enum qr_error write_empty_log(struct job *job)
 {
 	const struct tool_options *options = job->options;
-	struct tool_control_decree decree = {options->members, .mode = job->mode};
 	const struct store_backup_group empty = {
 		.cluster = job->node.identity.cluster,
 		.group = CONTROL_GROUP,
 		.geometry = {.segment_blocks = qr_blocks_for(options->segment_bytes),
 			     .stride_blocks = qr_blocks_for(options->stride_bytes)}};
-	enum qr_error error = QR_OK;
+	struct store_backup_end end = {0};
+	struct tool_restored restored;
+	enum qr_error error;
 
-	tool_restored_init(&job->restored, &job->aside, options->node, empty.cluster);
-	job->restored.first_voided = UINT64_MAX;
-	if (job->backup != NULL) {
-		error = tool_choice_make(&job->backup, 1, &options->keys, &job->choice,
-					 &job->problem);
-		if (error == QR_OK)
-			error = read_backup(job);
-		if (error != QR_OK)
-			return error;
-		decree.session = tool_choice_find(&job->choice, CONTROL_GROUP)->session;
-	} else {
-		error = tool_restored_group(&job->restored, &empty);
-	}
-	/* The file may name other founders by now, so the replica claims none. */
-	job->restored.group.configuration = (struct qr_configuration){0};
-	/* If the nodes disagree about the mode, the log with the stricter one wins. */
-	job->restored.group.term += TERM_GAP + job->mode;
+	tool_restored_init(&restored, job->restore.directory, options->node, empty.cluster);
+	error = tool_restored_group(&restored, &empty);
 	if (error == QR_OK)
-		error = tool_decree_write_control(&decree, &job->restored, &job->end);
+		error = tool_decree_write(&job->restore.decree, &restored, 0, &end.last);
 	if (error == QR_OK)
-		error = tool_restored_pause(&job->restored);
+		error = tool_restored_pause(&restored);
 	if (error == QR_OK)
-		error = tool_restored_end(&job->restored, &job->end);
-	job->problem = job->restored.problem;
+		error = tool_restored_end(&restored, &end);
+	job->problem = restored.problem;
+	job->chain = restored.chain;
+	return error;
+}
+
+/** A restore needs a directory of its own, from which the log moves to `aside`. */
+static enum qr_error write_log(struct job *job)
+{
+	static struct store_directory directory;
+	char name[STORE_NAME_BYTES];
+	char path[PATH_MAX];
+	enum qr_error error;
+
+	(void)snprintf(path, sizeof(path), "%s/new", job->options->output);
+	if ((error = tool_unfinished_take(path, &directory, &job->problem)) != QR_OK)
+		return error;
+	job->restore.directory = &directory;
+	if (job->restore.backup_count != 0)
+		error = read_backups(job);
+	if (error == QR_OK && job->restore.copies[0].end.last.index == 0)
+		error = write_empty_log(job);
+	store_group_name(name, CONTROL_GROUP);
+	if (error == QR_OK && renameat(directory.fd, name, job->aside.fd, name) != 0)
+		error = fail(job, path);
+	store_directory_discard(&directory);
+	store_directory_close(&directory);
+	(void)rmdir(path);
 	return error;
 }
 
@@ -244,7 +228,7 @@ static enum qr_error write_mark(struct job *job)
 {
 	int fd = openat(job->node.fd, "restored",
 			O_WRONLY | O_CREAT | O_TRUNC | O_SYNC | O_NOFOLLOW | O_CLOEXEC, 0640);
-	bool is_written = fd >= 0 && dprintf(fd, "%016" PRIx64 "\n", job->restored.chain | 1) > 0;
+	bool is_written = fd >= 0 && dprintf(fd, "%016" PRIx64 "\n", job->chain | 1) > 0;
 
 	if (fd >= 0)
 		(void)close(fd);
@@ -305,7 +289,7 @@ static enum qr_error replace(struct job *job)
 	if (error == QR_OK && options->members != 0) {
 		(void)printf("The control log has the fingerprint %08x, which must be the same on "
 			     "all nodes.\n",
-			     (uint32_t)job->restored.chain);
+			     (uint32_t)job->chain);
 	}
 	store_directory_close(&job->aside);
 	store_directory_close(&job->node);
@@ -316,16 +300,19 @@ static enum qr_error replace(struct job *job)
 
 static void print_losses(const struct job *job, qr_offset own_end)
 {
-	if (own_end > job->end.last.offset) {
+	const struct restore *restore = &job->restore;
+	const struct copy *copy = &restore->copies[0];
+
+	if (own_end > copy->end.last.offset) {
 		(void)printf("This node STILL HAS A CONTROL LOG, with %" PRIu64
 			     " more records than "
 			     "the new one. If only its majority is lost, --survivors keeps them.\n",
-			     own_end - job->end.last.offset);
+			     own_end - copy->end.last.offset);
 	}
 	(void)printf("This recovery keeps all logs and their settings, and loses:\n");
-	if (job->backup != NULL) {
+	if (restore->backup_count != 0) {
 		/* A node that was stopped or behind may lack changes from before its backup. */
-		bool is_current = job->end.nodes == 0 && !tool_backup_is_short(&job->end);
+		bool is_current = copy->end.nodes == 0 && copy->doubt == DOUBT_NONE;
 
 		(void)printf(
 			"  the changes to users, roles and clients after the backup%s %s: deleted "
@@ -333,7 +320,9 @@ static void print_losses(const struct job *job, qr_offset own_end)
 			"  the later changes to issuers, quotas, Kafka's properties, drains, the "
 			"autopilot and the archive\n",
 			is_current ? ", which began at" : "'s newest entry, from",
-			tool_time_text(is_current ? job->backup_ns : job->end.time_ns).text);
+			tool_time_text(is_current ? restore->begun_ns[copy->backup]
+						  : copy->end.time_ns)
+				.text);
 	} else {
 		(void)printf(
 			"  all users, roles and clients\n"
@@ -361,8 +350,8 @@ static enum qr_error check(struct job *job)
 	error = read_node(job);
 	if (error == QR_OK)
 		error = check_voters(job);
-	if (error == QR_OK && job->backup != NULL)
-		error = read_backup(job);
+	if (error == QR_OK && job->restore.backup_count != 0)
+		error = read_backups(job);
 	if (error == QR_OK)
 		print_losses(job, measure_replica(&directory));
 	tool_directory_close(&directory);
@@ -381,7 +370,19 @@ int tool_restore_control(const struct tool_options *options)
 		return TOOL_USAGE;
 	}
 	job.options = options;
-	job.backup = options->operands[1];
+	/* Without `members`, the restore drops a tail that no quorum of backups proves. */
+	job.backups = (struct tool_options){.group_given = true,
+					    .group = CONTROL_GROUP,
+					    .node = options->node,
+					    .check = options->check,
+					    .incomplete = options->incomplete,
+					    .keys = options->keys};
+	job.restore.options = &job.backups;
+	job.restore.backup_count = job.backups.operand_count = options->operand_count - 1;
+	memcpy(job.backups.operands, options->operands + 1,
+	       job.restore.backup_count * sizeof(options->operands[0]));
+	job.restore.decree = (struct tool_decree){options->members, &job.restore.choice,
+						  .control = &job.backups};
 	job.aside.fd = job.aside.lock_fd = -1;
 	if ((options->check ? check(&job) : replace(&job)) != QR_OK)
 		return TOOL_FAIL("%s", job.problem.text);

@@ -26,6 +26,8 @@
 #define CONTROL_GROUP 0
 #define PAYLOAD_MAX (QR_BLOCK_BYTES - STORE_ENTRY_HEADER_BYTES)
 #define NODES_TEXT_BYTES 256
+/* A replica that has missed the recovery must not win an election with the lost log's terms. */
+#define TERM_GAP ((qr_term)1 << 24)
 
 /** An entry that is written here, and the log that it goes to. */
 struct appending {
@@ -210,19 +212,6 @@ static enum qr_error append_records(const struct appending *appending,
 	return error;
 }
 
-enum qr_error tool_decree_write(const struct tool_decree *decree, struct tool_restored *restored,
-				uint64_t time_ns, struct store_prefix *last)
-{
-	const struct appending appending = {restored, time_ns, last};
-	const struct tool_chosen *chosen = tool_choice_find(decree->choice, restored->group.group);
-	enum qr_error error = tool_decree_write_voters(restored, tool_decree_voters(decree, chosen),
-						       time_ns, last);
-
-	if (error == QR_OK && restored->group.group == CONTROL_GROUP)
-		error = append_records(&appending, decree);
-	return error;
-}
-
 /** A record of version 8 with one argument. */
 static enum qr_error append_control(const struct appending *appending, struct store_chunk *session,
 				    const char *type, const char *name, const char *value)
@@ -236,26 +225,55 @@ static enum qr_error append_control(const struct appending *appending, struct st
 }
 
 /* The daemons act on no state with this origin, but first record their own (announce.c). */
-enum qr_error tool_decree_write_control(const struct tool_control_decree *decree,
-					struct tool_restored *restored,
-					struct store_backup_end *end)
+static enum qr_error replace_control_log(const struct appending *appending,
+					 const struct tool_decree *decree,
+					 const struct tool_chosen *chosen)
 {
-	const struct appending appending = {restored, end->time_ns, &end->last};
-	struct store_chunk session = {.count = 1, .time_ns = end->time_ns};
-	enum qr_error error =
-		tool_decree_write_voters(restored, decree->voters, end->time_ns, &end->last);
+	struct tool_restored *restored = appending->restored;
+	struct store_chunk session = {.count = 1, .time_ns = appending->time_ns};
+	qr_index last = appending->last->index;
+	uint64_t gone = last != 0 ? chosen->session : 0;
 	char origin[sizeof("0123456789abcdef")];
+	enum qr_error error = QR_OK;
 
 	QR_ASSERT(restored->group.group == CONTROL_GROUP);
+	if (last != 0 && last < chosen->end.index) { /* The dropped tail may have opened `gone`. */
+		error = tool_choice_find_session(decree->control->operands[chosen->best],
+						 &decree->control->keys, last, &gone,
+						 &restored->problem);
+	}
+	/* The file may name other founders by now, so the replica claims none. */
+	restored->group.configuration = (struct qr_configuration){0};
+	/* If the nodes disagree about the mode, the log with the stricter one wins. */
+	restored->group.term += TERM_GAP + decree->mode;
 	(void)snprintf(origin, sizeof(origin), "%016x", STORE_ORIGIN_UNCLAIMED);
 	if (error == QR_OK)
-		error = append_session(&appending, decree->session, &session.session);
+		error = tool_decree_write_voters(restored, decree->nodes, appending->time_ns,
+						 appending->last);
+	if (error == QR_OK)
+		error = append_session(appending, gone, &session.session);
 	if (error == QR_OK && decree->mode != SEAL_MODE_OFF) {
-		error = append_control(&appending, &session, "security.mode", "mode",
+		error = append_control(appending, &session, "security.mode", "mode",
 				       seal_mode_name(decree->mode));
 	}
 	if (error == QR_OK)
-		error = append_control(&appending, &session, "cluster.restore", "origin", origin);
+		error = append_control(appending, &session, "cluster.restore", "origin", origin);
+	return error;
+}
+
+enum qr_error tool_decree_write(const struct tool_decree *decree, struct tool_restored *restored,
+				uint64_t time_ns, struct store_prefix *last)
+{
+	const struct appending appending = {restored, time_ns, last};
+	const struct tool_chosen *chosen = tool_choice_find(decree->choice, restored->group.group);
+	enum qr_error error;
+
+	if (decree->control != NULL)
+		return replace_control_log(&appending, decree, chosen);
+	error = tool_decree_write_voters(restored, tool_decree_voters(decree, chosen), time_ns,
+					 last);
+	if (error == QR_OK && restored->group.group == CONTROL_GROUP)
+		error = append_records(&appending, decree);
 	return error;
 }
 
@@ -293,6 +311,8 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group, const c
 	qr_nodes missing = (before->voters | before->voters_outgoing) & ~vouchers;
 	char text[NODES_TEXT_BYTES];
 
+	if (decree->control != NULL)
+		return;
 	if (chosen->end.index == 0) {
 		(void)printf("group %u: %sNO ENTRY OF IT IS LEFT: its records were lost with the "
 			     "nodes. It starts empty with its original replicas, and gets no "

@@ -20,6 +20,9 @@ struct tool_decree {
 	qr_nodes nodes;			  /* that run from now on; none: nothing is decreed */
 	const struct tool_choice *choice; /* the groups that there are */
 	struct qr_span placed;		  /* of struct tool_placed */
+	/* Only for `quorate recover --control-log`, whose voters are all of `nodes`: */
+	const struct tool_options *control;
+	enum seal_mode mode; /* the node's */
 };
 
 /**
@@ -37,17 +40,6 @@ qr_nodes tool_decree_voters(const struct tool_decree *decree, const struct tool_
 QR_MUST_USE enum qr_error tool_decree_write_voters(struct tool_restored *restored, qr_nodes voters,
 						   uint64_t time_ns, struct store_prefix *last);
 
-/** What follows a control log that `quorate recover --control-log` puts in place. */
-struct tool_control_decree {
-	qr_nodes voters;
-	enum seal_mode mode; /* the nodes' */
-	uint64_t session;    /* as in struct tool_chosen */
-};
-
-/** Write its entries likewise. @param end  of the log; it moves. */
-QR_MUST_USE enum qr_error tool_decree_write_control(const struct tool_control_decree *decree,
-						    struct tool_restored *restored,
-						    struct store_backup_end *end);
 /** Write the entries `restored->added` likewise. */
 QR_MUST_USE enum qr_error tool_decree_write_added(struct tool_restored *restored, uint64_t time_ns,
 						  struct store_prefix *last);
