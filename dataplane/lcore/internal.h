@@ -37,6 +37,7 @@ struct dp_host_layout;	 /* layout.c */
 struct dp_host_roster;	 /* roster.c */
 struct dp_host_nodes;	 /* nodes.c */
 struct dp_host_security; /* security.c */
+struct dp_host_witness;	 /* witness.c */
 
 struct dp_host {
 	struct dp_process *process;
@@ -76,6 +77,7 @@ struct dp_host {
 	struct dp_host_roster *roster; /* the logs that it knows */
 	struct dp_host_layout *layout; /* both, as it offers them to its peers */
 	struct dp_host_security *security;
+	struct dp_host_witness *witness; /* NULL: the node has none */
 
 	struct dp_published *published;	 /* RCU */
 	struct dp_published versions[2]; /* the one in force and the one before */
@@ -129,6 +131,7 @@ struct dp_process {
 	sem_t released;		 /* posted for each of them when it may */
 	sem_t ended;		 /* posted by each thread as its last act */
 	bool has_semaphores;
+	const int *witnesses;
 	void (*before_polling)(void *context);
 	void *context;
 

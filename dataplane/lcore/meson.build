@@ -32,4 +32,5 @@ qr_lcore_sources = files(
   'seqlock.c',
   'traffic.c',
   'views.c',
+  'witness.c',
 )

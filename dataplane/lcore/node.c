@@ -11,6 +11,7 @@
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/history.h"
 #include "dataplane/lcore/level.h"
+#include "dataplane/lcore/witness.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -176,13 +177,14 @@ static enum qr_error build_core(struct dp_host *host, struct dp_runner *runner,
 
 enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem)
 {
-	enum qr_error begun = dp_host_begin(host, 0, problem);
+	enum qr_error begun;
 
 	host->published = &host->versions[0];
-	if (begun == QR_OK)
-		begun = dp_host_load_history(host, problem);
+	begun = dp_host_load_history(host, problem);
 	if (begun == QR_OK)
 		begun = dp_host_load_roster(host, problem);
+	if (begun == QR_OK)
+		begun = dp_host_consult_witness(host, problem);
 	if (begun != QR_OK)
 		return begun;
 	dp_host_load_level(host);
@@ -201,6 +203,8 @@ enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem)
 	begun = dp_host_open_replicas(host, problem);
 	if (begun == QR_OK)
 		begun = dp_host_open_layout(host, problem);
+	if (begun == QR_OK)
+		begun = dp_host_start_witness(host, problem);
 	if (begun != QR_OK)
 		return begun;
 	/* Every group that was lost is marked as lost by now. */
@@ -210,6 +214,7 @@ enum qr_error dp_host_build(struct dp_host *host, struct dp_problem *problem)
 
 void dp_host_close(struct dp_host *host)
 {
+	dp_host_close_witness(host);
 	for (uint8_t c = 0; host->runners != NULL && c < host->process->config.cores; c++) {
 		struct dp_runner *runner = &host->runners[c];
 

@@ -67,7 +67,9 @@ When it has recovered all logs, it prints a line for each node:
 	by itself. Meanwhile *quorate status* shows it as _non-voter_. A log that has no quorum without this node waits forever, and
 	*quorate status* reports that. Such a log has lost its majority: see *recover --survivors* in *quorate*(1).
 
-	Never start the old disk or a copy of it again. It lacks the records that the node has acknowledged since, and the votes that it has cast.
+*--witness* _DIRECTORY_
+	Keep the node's witness in _DIRECTORY/witness-N_; see _FILES_. Choose a directory that is neither on the data disk nor in its snapshots.
+	The systemd unit names _/var/lib/quorate-witness_.
 
 *--direct-io=on*|*off*
 	_off_ writes through the page cache, for file systems without O_DIRECT. That is still durable, but slower, and every banner shows it.
@@ -225,6 +227,10 @@ that the group may read. A node of a secured cluster with control daemons gives 
 _CONFIG.disk-N_
 	Names the file system of node N's data, if the node has no peers and the configuration is on another one. The node refuses to start with an empty
 	directory if that file system is not mounted there, or if _DATA-control/state_ exists.
+
+_CONFIG.witness-N_
+	The witness, unless *--witness* names its place. It records how far node N's data directory has come, so that the node does not vote with an older copy.
+	If the configuration is inside the data directory, or the node cannot write beside it, the file is _DATA.witness-N_. It belongs to the machine, and needs no backup.
 
 _RUN_DIR/admin-PREFIX.sock_
 	The administration socket (SOCK_SEQPACKET), for root and the user of the process. Each command and each answer is one packet.

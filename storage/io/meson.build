@@ -25,6 +25,7 @@ qr_store_io_sources = files(
   'segment.c',
   'starts.c',
   'threads.c',
+  'witness.c',
   'written.c',
 )
 uses = [qr_store_engine_dep, qr_store_journal_dep, uring_dep, threads_dep]

@@ -9,6 +9,7 @@
 #include "storage/io/internal.h"
 
 #include "consensus/base/search.h"
+#include "storage/io/witness.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -361,6 +362,20 @@ static enum qr_error note_loss(int folder, struct group_loss lost, struct store_
 		error = write_file(folder, &item, 1, true, problem);
 	}
 	return error;
+}
+
+enum qr_error store_directory_forget_votes(const struct store_directory *directory, qr_group group,
+					   struct store_problem *ret_problem)
+{
+	struct store_directory lost = *directory;
+	struct store_extent segments;
+	enum qr_error error;
+
+	lost.lost_data = true; /* a missing replica must not pass for a new one */
+	error = store_directory_group(&lost, group, &segments, ret_problem);
+	if (error != QR_OK && error != QR_CORRUPT)
+		return error;
+	return note_loss(directory->fd, (struct group_loss){group, STORE_LOSS_VOTES}, ret_problem);
 }
 
 static enum qr_error write_items(const struct store_directory *directory, bool syncs,

@@ -5,12 +5,14 @@ Nodes 1 and 2 have the logs, and node 3 has the control log.
 """
 
 import contextlib
+import os
 import pathlib
 import shutil
 
 import tap
 from cluster import wait_for
 from controld import Daemons
+from directory import witness
 from dynamic import ask
 from lost_control import retention_at
 from tap import check, equal
@@ -43,7 +45,7 @@ def alter(daemons, name, **settings):
 
 @contextlib.contextmanager
 def rewinding(nodes, daemons):
-  """Afterwards, stop everything, and take node 3 back to before the block."""
+  """Afterwards, stop everything, and take node 3's machine back to before the block."""
   nodes.stop(3)
   shutil.copytree(nodes.data(3), older := f"{nodes.directory}/older")
   nodes.start(3)
@@ -55,6 +57,7 @@ def rewinding(nodes, daemons):
   nodes.stop()
   shutil.rmtree(nodes.data(3))
   shutil.move(older, nodes.data(3))
+  os.unlink(witness(nodes, 3))
 
 
 def raise_and_rewind(nodes, daemons):

@@ -14,6 +14,7 @@ import time
 
 import tap
 from cluster import wait_for
+from directory import witness
 from retention import KEPT, append, start_of
 from tap import check, diag
 
@@ -154,6 +155,7 @@ def a_new_disk_after_a_wrong_clock():
         nodes.stop(3)
         clocks.set(3, 0)
         shutil.rmtree(nodes.data(3))
+        os.unlink(witness(nodes, 3))  # It would tell the node the number of its last start.
         nodes.start(3)
         nodes.wait_voter(3)
         nodes.wait_converged()
@@ -173,6 +175,7 @@ def a_new_disk_after_a_wrong_clock_and_a_restart():
         nodes.leader()
         clocks.set(3, 0)
         shutil.rmtree(nodes.data(3))
+        os.unlink(witness(nodes, 3))  # It would tell the node the number of its last start.
         nodes.start(3)
         nodes.wait_voter(3)
         nodes.wait_converged()

@@ -31,6 +31,11 @@ def role_of(nodes, node):
     return nodes.replicas().get(node, {}).get("role")
 
 
+def witness(nodes, node):
+    """The file by which the node notices an older copy. Without it, the whole machine has gone back."""
+    return f"{nodes.config}.witness-{node}"
+
+
 def says(nodes, node, words):
     wait_for(lambda: words in nodes.output(node), LONG_S, f"node {node} says '{words}'")
 
@@ -141,7 +146,7 @@ def founders():
 
 
 def older_copy():
-    """an older copy of a directory is noticed by the leader, although nobody appends"""
+    """an older copy of a whole machine is noticed by the leader, although nobody appends"""
     with tap.small_cluster() as nodes:
         nodes.start()
         append(nodes, "one")
@@ -157,6 +162,7 @@ def older_copy():
         nodes.stop(old)
         shutil.rmtree(nodes.data(old))
         os.rename(nodes.data(old) + ".copy", nodes.data(old))
+        os.unlink(witness(nodes, old))
         nodes.start(old)
         nodes.wait_converged()
         nodes.wait_voter(old, timeout_s=LONG_S)

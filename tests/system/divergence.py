@@ -9,6 +9,7 @@ import shutil
 
 import tap
 from cluster import wait_for, wait_for_data
+from directory import witness
 from tap import check, diag, equal
 
 SAME = 200  # records at the beginning of both histories
@@ -40,6 +41,7 @@ def exchange(nodes, aside: str) -> None:
     os.rename(nodes.data(STRANGER), spare)
     os.rename(aside, nodes.data(STRANGER))
     os.rename(spare, aside)
+    os.unlink(witness(nodes, STRANGER))
 
 
 def wait_found(nodes) -> None:
@@ -71,6 +73,7 @@ def other_files_are_found() -> None:
         for node, copy in copies.items():
             shutil.rmtree(nodes.data(node), ignore_errors=True)
             os.rename(copy, nodes.data(node))
+            os.unlink(witness(nodes, node))
         live_on(nodes, "right")
 
         exchange(nodes, aside)

@@ -13,6 +13,7 @@ import shutil
 import tap
 from cluster import wait_for, wait_for_data
 from controld import Daemons
+from directory import witness
 from dynamic import ask
 from founders import begin_control_log
 from keys import serves_strangers
@@ -90,6 +91,7 @@ def control_log_as(nodes, daemons, directory):
     shutil.rmtree(nodes.data(4))
     if directory:
         os.rename(directory, nodes.data(4))
+        os.unlink(witness(nodes, 4))
     nodes.start(4)
     if not directory:
         begin_control_log(nodes)

@@ -271,6 +271,7 @@ cluster_tests = {
   'tutorial': {'timeout': 300, 'all_drivers': true, 'needs': [quorate_controld_exe, quorate_kafka_exe, libquorate.get_shared_lib()]},
   'typed': {'timeout': 300, 'needs': [quorate_controld_exe]},
   # The first run builds a release.
+  'older_copies': {'timeout': 400, 'needs': [quorate_controld_exe]},
   'unmounted': {'timeout': 240, 'needs': [quorate_controld_exe]},
   'upgrade_level': {'timeout': 180, 'needs': [quorate_controld_exe]},
   'log_restore': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},

@@ -17,6 +17,7 @@ import tap
 import wire
 from cluster import wait_for, wait_for_data
 from controld import Daemons
+from directory import witness
 from tap import check, equal
 
 OUT_OF_RANGE = 16
@@ -304,6 +305,7 @@ def older_control_log(daemons):
   nodes.stop(1)
   shutil.rmtree(nodes.data(1))
   os.rename(f"{nodes.data(1)}.old", nodes.data(1))
+  os.unlink(witness(nodes, 1))
   nodes.start(1)
   daemons.start()
   nodes.quorate("log", "alter", "late", "--partitions", "2")

@@ -204,6 +204,15 @@ def both_daemons_start(machine):
     equal(machine.main_pid("quorate-controld@1"), pid, "the daemon after a reload")
 
 
+def an_older_copy_is_noticed(machine):
+    """A confined node keeps its witness outside the data disk, and notices an older copy"""
+    machine.run("sh", "-ec", f"""systemctl stop quorated@3; cp -a {DATA}/3 {DATA}/3.old
+        systemctl start quorated@3; systemctl stop quorated@3; rm -r {DATA}/3; mv {DATA}/3.old {DATA}/3
+        systemctl start quorated@3""")
+    equal(machine.run("stat", "--format", "%U %s", f"{DATA}-witness/witness-3"), "quorate 8192", "the rows of the disk and of its copy")
+    wait_for(lambda: machine.ask("quorate", "status").returncode == 0, 60, "a healthy cluster")
+
+
 def none_of_them_is_root(machine):
     """The daemons run as their own user, who has the key; a node has no capability, and root finds its socket"""
     user = machine.run("id", "-u", "quorate")
@@ -273,5 +282,5 @@ if __name__ == "__main__":
     tap.run([the_units_are_well_formed, an_installation_keeps_the_configuration, devices_can_be_opened,
              what_root_has_written_is_taken_over,
              the_data_is_mounted_first, what_is_temporary_is_waited_for, both_daemons_start, none_of_them_is_root,
-             the_drop_in_adds_capabilities, who_dies_is_started_again, who_hangs_is_replaced,
+             an_older_copy_is_noticed, the_drop_in_adds_capabilities, who_dies_is_started_again, who_hangs_is_replaced,
              a_wrong_configuration_is_not_tried_for_ever, they_stop_in_order], make)

@@ -7,6 +7,7 @@ import shutil
 
 import tap
 from cluster import wait_for
+from directory import witness
 from tap import check, diag, equal
 
 WINDOW_BYTES = 4 << 20  # of tap.SMALL: nodes know where newer entries lie than what is there
@@ -172,6 +173,7 @@ def a_wrong_disk_is_found():
             shutil.copy(os.path.join(nodes.data(3), name), aside)
         shutil.rmtree(nodes.data(3))
         os.rename(aside, nodes.data(3))
+        os.unlink(witness(nodes, 3))
         nodes.start(3)
         wait_for(lambda: "demo/0 HAS DIVERGED on node 3" in status(nodes)[2], 60, "status says so")
         code, _, problems = status(nodes)

@@ -48,7 +48,8 @@ bool ctl_waiting_find_loss(const struct ctl_cluster *cluster,
 			ctl_findings_add(
 				findings,
 				"%s/%u has no leader: node %u, its only voter, may have "
-				"lost acknowledged records through damage; check its disk. "
+				"lost acknowledged records through damage, or runs on an older "
+				"copy of its directory; check its disk. "
 				"'quorate log continue' continues without them, and gives "
 				"their offsets to new records",
 				partition->name, partition->partition, replica->node);

@@ -24,6 +24,7 @@ unit_tests += {
   'storage/io/nodes': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/roster': {'deps': [qr_store_io_dep], 'sources': store_files, 'timeout': 120},
   'storage/io/starts': {'deps': [qr_store_io_dep], 'sources': store_files},
+  'storage/io/witness': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/ring': {'deps': [qr_store_io_dep], 'sources': store_files, 'timeout': 120},
   'storage/io/fresh': {'deps': [qr_store_io_dep], 'sources': store_files},
   'storage/io/bulk': {'deps': [qr_store_io_dep], 'sources': store_files},

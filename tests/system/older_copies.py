@@ -1,0 +1,230 @@
+#!/usr/bin/env python3
+"""A node never votes with an older copy of its directory, and raises no alarm about a current one."""
+
+import os
+import pathlib
+import shutil
+import time
+
+import tap
+from cluster import Daemons, wait_for
+from directory import LONG_S, append, read, role_of, witness
+from recover import recover_together
+from tap import check, equal
+
+ALARM = "runs on an older copy"
+ELECTIONS_S = 2  # several election timeouts
+
+
+def copy(nodes, node, suffix=".old"):
+  shutil.copytree(nodes.data(node), nodes.data(node) + suffix)
+
+
+def put_back(nodes, node, suffix=".old"):
+  shutil.rmtree(nodes.data(node))
+  os.rename(nodes.data(node) + suffix, nodes.data(node))
+
+
+def serve(nodes, word):
+  nodes.start()
+  append(nodes, word)
+  nodes.wait_converged()
+  nodes.stop()
+
+
+def wait_status(nodes, words):
+  def says():
+    done = nodes.quorate("status", check=False)
+    return done.returncode != 0 and words.encode() in done.stdout + done.stderr
+  wait_for(says, LONG_S, f"status says '{words}'")
+
+
+def acknowledge_without_node_3(nodes):
+  nodes.start(1, 2)
+  append(nodes, "two")
+  nodes.stop(1, 2)
+
+
+def expect_no_loss(nodes):
+  """Only node 1 has the record "two", which node 2 has acknowledged and lost."""
+  nodes.start(2, 3)
+  time.sleep(ELECTIONS_S)
+  check(not nodes.group()["leader"], "two nodes lead without the third, which has the record")
+  check(ALARM in nodes.output(2), nodes.output(2))
+  nodes.kill(2)  # The next start finds the mark current, and must still not vote.
+  nodes.start(2)
+  wait_status(nodes, "demo/0 on node 2 has lost its hard state")
+  nodes.start(1)
+  append(nodes, "three")
+  equal(read(nodes), ["one", "two", "three"], "the log")
+  nodes.wait_healthy()
+
+
+def a_snapshot():
+  """an older copy and a node that lags do not elect each other"""
+  with tap.small_cluster() as nodes:
+    serve(nodes, "one")
+    copy(nodes, 2)
+    acknowledge_without_node_3(nodes)
+    put_back(nodes, 2)
+    expect_no_loss(nodes)
+
+
+def the_old_disk():
+  """the old disk does not vote after its replacement has"""
+  with tap.small_cluster() as nodes:
+    serve(nodes, "one")
+    os.rename(nodes.data(2), nodes.data(2) + ".old")
+    nodes.start()
+    nodes.wait_converged()  # An empty replica that has heard nobody yet looks like a voter.
+    nodes.wait_voter(2, timeout_s=LONG_S)
+    nodes.stop()
+    acknowledge_without_node_3(nodes)
+    put_back(nodes, 2)
+    expect_no_loss(nodes)
+
+
+def a_snapshot_before_a_crash():
+  """a snapshot of a running node is noticed although the node never stops cleanly"""
+  with tap.small_cluster() as nodes:
+    serve(nodes, "one")
+    nodes.start(1, 2)
+    starts = pathlib.Path(nodes.data(2), "starts")
+    old, told = starts.read_bytes(), pathlib.Path(witness(nodes, 2)).read_bytes()
+    append(nodes, "two")
+    wait_for(lambda: pathlib.Path(witness(nodes, 2)).read_bytes() != told, LONG_S, "the mark advances")
+    nodes.kill(2)
+    starts.write_bytes(old)  # The rest of a snapshot makes no difference to the witness.
+    nodes.start(2)
+    check(ALARM in nodes.output(2), nodes.output(2))
+
+
+def no_false_alarm():
+  """with one peer dead, a node votes after a kill, on a new disk, on another machine, and after its disk was not mounted"""
+  with tap.small_cluster() as nodes:
+    serve(nodes, "one")
+    nodes.start(2, 3)
+
+    def votes(word):
+      nodes.start(2)
+      append(nodes, word)
+      check(ALARM not in nodes.output(2), nodes.output(2))
+
+    nodes.kill(2)
+    votes("killed")
+    nodes.stop(2)
+    copy(nodes, 2)
+    put_back(nodes, 2)
+    votes("copied")
+    nodes.stop(2)
+    os.rename(witness(nodes, 2), home := f"{nodes.directory}/home")
+    votes("moved")
+    nodes.stop(2)
+    os.rename(home, witness(nodes, 2))
+    votes("returned")
+    nodes.stop(2)
+    os.rename(nodes.data(2), nodes.data(2) + ".old")
+    nodes.start(2)
+    wait_for(lambda: role_of(nodes, 2) == "non-voter", LONG_S, "node 2 does not count")
+    nodes.stop(2)
+    put_back(nodes, 2)
+    votes("mounted")
+    equal(read(nodes), "one killed copied moved returned mounted".split(), "the log")
+
+
+def no_disk_was_mounted():
+  """a cluster that was founded on the empty mount points casts no doubt on the real disks"""
+  with tap.small_cluster() as nodes:
+    for word in ("one", "stray"):
+      nodes.start()
+      append(nodes, word)
+      wait_for(lambda: all(any(pathlib.Path(nodes.data(node), "history").read_bytes()[32:40]) for node in nodes.nodes), LONG_S, "an id")
+      nodes.stop()
+      for node in nodes.nodes:
+        os.rename(nodes.data(node), f"{nodes.data(node)}.{word}")
+    for node in nodes.nodes:
+      os.rename(f"{nodes.data(node)}.one", nodes.data(node))
+    nodes.start()
+    equal(read(nodes), ["one"], "the log")
+
+
+def a_sole_replica():
+  """a sole replica waits until the operator accepts the loss, or brings the right disk"""
+  with tap.small_cluster(nodes=1) as nodes:
+    serve(nodes, "one")
+    copy(nodes, 1)
+    copy(nodes, 1, ".older")
+    serve(nodes, "two")
+    copy(nodes, 1, ".right")
+    put_back(nodes, 1)
+    nodes.start()
+    wait_status(nodes, "quorate log continue")
+    check(nodes.quorate("append", "demo", "--timeout", "1", input=b"new\n", check=False).returncode != 0, "an offset is used again")
+    nodes.stop()
+    put_back(nodes, 1, ".right")
+    nodes.start()
+    equal(read(nodes), ["one", "two"], "the log on the right disk")
+    nodes.stop()
+    put_back(nodes, 1, ".older")
+    nodes.start()
+    wait_status(nodes, "quorate log continue")
+    nodes.quorate("log", "continue", "--yes")
+    append(nodes, "three")
+    equal(read(nodes), ["one", "three"], "the log")
+    nodes.wait_healthy()
+
+
+def a_later_log():
+  """a log that only this node had, and that the copy does not know, is not begun anew"""
+  with tap.small_cluster(settings={"control": {"nodes": "1,2,3"}}) as nodes, Daemons(nodes) as daemons:
+    serve(nodes, "one")
+    copy(nodes, 2)
+    nodes.start()
+    daemons.start()
+    nodes.quorate("log", "create", "lone", "--nodes", "2")
+    nodes.quorate("append", "lone", input=b"lost\n")
+    nodes.stop(2)
+    put_back(nodes, 2)
+    nodes.start(2)
+    wait_for(lambda: nodes.replicas("lone").get(2, {}).get("condition") == "CORRUPT", LONG_S, "a closed replica")
+    nodes.quorate("log", "create", "new", "--nodes", "2")
+    nodes.quorate("append", "new", input=b"new\n")
+
+
+def all_went_back():
+  """if all nodes go back, the logs wait, and a recovery of the survivors keeps what the copies have"""
+  with tap.small_cluster(settings={"control": {"nodes": "1,2,3"}}) as nodes:
+    serve(nodes, "one")
+    for node in nodes.nodes:
+      copy(nodes, node)
+    serve(nodes, "two")
+    for node in nodes.nodes:
+      put_back(nodes, node)
+    nodes.start()
+    wait_status(nodes, "lost-majority.md")
+    nodes.stop()
+    for said in recover_together(nodes, dict.fromkeys(nodes.nodes, ("--survivors", "1,2,3", "--yes"))):
+      check("the newest records may be missing" in said, said)
+    nodes.start()
+    append(nodes, "three")
+    equal(read(nodes), ["one", "three"], "the log")
+
+
+def the_whole_machine():
+  """if the witness goes back too, status reports the loss when a node with the records returns"""
+  with tap.small_cluster() as nodes:
+    serve(nodes, "one")
+    copy(nodes, 2)
+    shutil.copy(witness(nodes, 2), old := f"{nodes.directory}/old")
+    acknowledge_without_node_3(nodes)
+    put_back(nodes, 2)
+    os.rename(old, witness(nodes, 2))
+    nodes.start(2, 3)
+    append(nodes, "three")
+    nodes.start(1)
+    wait_status(nodes, "HAS DIVERGED")
+
+
+if __name__ == "__main__":
+  tap.run([a_snapshot, the_old_disk, a_snapshot_before_a_crash, no_false_alarm, no_disk_was_mounted, a_sole_replica, a_later_log,
+           all_went_back, the_whole_machine])
