@@ -110,6 +110,7 @@ void store_backup_layout_encode(uint8_t block[STORE_BACKUP_BLOCK_BYTES],
 	qr_write_u32(&writer, layout->roster_bytes);
 	qr_write_u32(&writer, layout->sections_bytes);
 	qr_write_u32(&writer, layout->body_crc);
+	qr_write_u32(&writer, layout->has_all_groups);
 	store_put_u16(block + VERSION_AT, VERSION_LAYOUTS);
 	seal(block);
 }
@@ -209,6 +210,7 @@ static bool read_end(struct qr_reader *reader, struct store_backup_end *end)
 static bool read_layout(struct qr_reader *reader, struct store_backup_item *item)
 {
 	struct store_backup_layout *layout = &item->layout;
+	uint32_t has_all_groups;
 	uint64_t body_bytes;
 
 	layout->history = qr_history_read(reader);
@@ -216,9 +218,12 @@ static bool read_layout(struct qr_reader *reader, struct store_backup_item *item
 	layout->roster_bytes = qr_read_u32(reader);
 	layout->sections_bytes = qr_read_u32(reader);
 	layout->body_crc = qr_read_u32(reader);
+	has_all_groups = qr_read_u32(reader);
+	layout->has_all_groups = has_all_groups != 0;
 	body_bytes = (uint64_t)layout->roster_bytes + layout->sections_bytes;
 	item->blocks += qr_blocks_for(body_bytes);
-	return !reader->failed && item->blocks <= STORE_BACKUP_ITEM_BLOCKS_MAX &&
+	return !reader->failed && has_all_groups <= 1 &&
+	       item->blocks <= STORE_BACKUP_ITEM_BLOCKS_MAX &&
 	       (layout->mode <= STORE_BACKUP_MODE_MAX || layout->mode == STORE_BACKUP_MODE_UNKNOWN);
 }
 

@@ -71,6 +71,7 @@ struct store_backup_layout {
 	uint64_t cluster;
 	struct qr_history history;
 	uint32_t mode;		 /* an enum seal_mode, or STORE_BACKUP_MODE_UNKNOWN */
+	bool has_all_groups;	 /* of the directory; false: the backup was limited to one */
 	uint32_t roster_bytes;	 /* the body begins with those of store_roster_encode */
 	uint32_t sections_bytes; /* and ends with the text of the file `sections` */
 	uint32_t body_crc;

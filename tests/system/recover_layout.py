@@ -127,7 +127,7 @@ def test_sections():
 
 def test_sections_without_configuration():
   """Without a configuration, a sole voter's backup and its check still know of the configured logs on other nodes"""
-  with tap.small_cluster(nodes=2, logs=("demo:replicas=1,partitions=2", "other:replicas=2")) as nodes:
+  with tap.small_cluster(nodes=2, logs=("demo:replicas=1", "other:replicas=2")) as nodes:
     nodes.start()
     append(nodes, "demo", "here")
     append(nodes, "other", "there")

@@ -429,10 +429,13 @@ static bool is_row_wanted(const void *context, qr_group group)
 static void write_layouts(const struct tool_options *options, struct tool_output *output)
 {
 	if (options->majority_lost) {
-		for (uint32_t d = 0; d < options->operand_count; d++)
-			tool_layout_write(output, &directories[d], is_row_wanted, options);
+		for (uint32_t d = 0; d < options->operand_count; d++) {
+			tool_layout_write(output, &directories[d], is_row_wanted, options,
+					  !options->group_given);
+		}
 	} else if (store_level_load(&directories[0].directory) >= WIRE_LEVEL_0_6_0) {
-		tool_layout_write(output, &directories[0], is_row_wanted, options);
+		tool_layout_write(output, &directories[0], is_row_wanted, options,
+				  !options->group_given);
 	}
 }
 

@@ -13,10 +13,6 @@
 #include "storage/io/history.h"
 #include "storage/io/policy.h"
 #include "storage/io/roster.h"
-#include "storage/io/section.h"
-
-#include <fcntl.h>
-#include <unistd.h>
 
 _Static_assert(STORE_BACKUP_MODE_MAX == SEAL_MODE_REQUIRED, "a backup holds every mode");
 
@@ -41,7 +37,7 @@ bool tool_layout_check_histories(const struct tool_directory *directories, uint3
 	return true;
 }
 
-static uint32_t read_mode(int folder)
+uint32_t tool_layout_read_mode(int folder)
 {
 	static struct store_policy policy;
 	struct store_problem ignored;
@@ -55,24 +51,13 @@ static uint32_t read_mode(int folder)
 	return seal_mode_read(policy.text, &mode) ? mode : STORE_BACKUP_MODE_UNKNOWN;
 }
 
-static void add_sections(struct archive_buffer *body, int folder)
-{
-	int fd = openat(folder, STORE_SECTIONS_NAME, O_RDONLY | O_CLOEXEC);
-	ssize_t got;
-
-	if (fd < 0)
-		return;
-	while ((got = read(fd, archive_buffer_reserve(body, QR_BLOCK_BYTES), QR_BLOCK_BYTES)) > 0)
-		body->size_bytes += (size_t)got;
-	(void)close(fd);
-}
-
 void tool_layout_encode(const struct tool_directory *directory, tool_layout_filter *is_wanted,
-			const void *context, struct archive_buffer *out)
+			const void *context, bool has_all_groups, struct archive_buffer *out)
 {
 	int folder = directory->directory.fd;
 	struct store_backup_layout layout = {directory->identity.cluster,
-					     .mode = read_mode(folder)};
+					     .mode = tool_layout_read_mode(folder),
+					     .has_all_groups = has_all_groups};
 	struct store_roster *roster = tool_names_scratch_roster();
 	uint8_t block[STORE_BACKUP_BLOCK_BYTES];
 	struct archive_buffer body = {0};
@@ -104,7 +89,7 @@ void tool_layout_encode(const struct tool_directory *directory, tool_layout_filt
 			roster, archive_buffer_reserve(&body, STORE_ROSTER_BYTES_MAX));
 	}
 	layout.roster_bytes = (uint32_t)body.size_bytes;
-	add_sections(&body, folder);
+	tool_names_read_sections(folder, &body);
 	layout.sections_bytes = (uint32_t)body.size_bytes - layout.roster_bytes;
 	layout.body_crc = qr_crc32c(0, body.data, body.size_bytes);
 	store_backup_layout_encode(block, &layout);
@@ -115,11 +100,11 @@ void tool_layout_encode(const struct tool_directory *directory, tool_layout_filt
 }
 
 void tool_layout_write(struct tool_output *output, const struct tool_directory *directory,
-		       tool_layout_filter *is_wanted, const void *context)
+		       tool_layout_filter *is_wanted, const void *context, bool has_all_groups)
 {
 	struct archive_buffer item = {0};
 
-	tool_layout_encode(directory, is_wanted, context, &item);
+	tool_layout_encode(directory, is_wanted, context, has_all_groups, &item);
 	for (size_t at = 0; at < item.size_bytes; at += QR_BLOCK_BYTES)
 		tool_output_write(output, (struct qr_span){item.data + at, QR_BLOCK_BYTES});
 	archive_buffer_fini(&item);

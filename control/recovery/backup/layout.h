@@ -9,6 +9,9 @@
 /** Returns false, after printing the reason, if the directories belong to different histories. */
 bool tool_layout_check_histories(const struct tool_directory *directories, uint32_t count);
 
+/** The mode in a data directory's policy: an enum seal_mode, or STORE_BACKUP_MODE_UNKNOWN. */
+uint32_t tool_layout_read_mode(int folder);
+
 typedef bool tool_layout_filter(const void *context, qr_group group);
 
 /**
@@ -16,9 +19,9 @@ typedef bool tool_layout_filter(const void *context, qr_group group);
  * @param is_wanted  chooses the roster's rows; NULL: all.
  */
 void tool_layout_encode(const struct tool_directory *directory, tool_layout_filter *is_wanted,
-			const void *context, struct archive_buffer *out);
+			const void *context, bool has_all_groups, struct archive_buffer *out);
 /** Write that item into a backup. */
 void tool_layout_write(struct tool_output *output, const struct tool_directory *directory,
-		       tool_layout_filter *is_wanted, const void *context);
+		       tool_layout_filter *is_wanted, const void *context, bool has_all_groups);
 
 #endif

@@ -59,6 +59,7 @@ enum qr_error tool_layout_take(struct restore *restore, const struct store_backu
 	bool is_own = restore->options->survivor != NULL && layout->node == restore->options->node;
 	uint64_t rank = is_own ? UINT64_MAX : restore->begun_ns[restore->backup];
 
+	layout->has_all_groups |= item->has_all_groups;
 	if (item->mode != STORE_BACKUP_MODE_UNKNOWN) {
 		layout->has_mode = true;
 		layout->mode = (uint32_t)qr_later(layout->mode, item->mode);

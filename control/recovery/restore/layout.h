@@ -11,6 +11,7 @@ struct restore;
 
 /** Zeroed memory stands for a source without layouts. */
 struct tool_layout {
+	bool has_all_groups; /* one of the backups was not limited to a group */
 	bool has_roster;
 	struct store_roster roster;
 	struct archive_buffer sections; /* the file's text, and a zero byte; empty: unknown */

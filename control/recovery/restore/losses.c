@@ -128,7 +128,7 @@ static void find_missing_control_log(struct restore *restore)
 static void find_missing_logs(struct restore *restore)
 {
 	bool is_plain = restore->options->known == 0 && restore->options->survivor == NULL;
-	bool wants_all = !is_plain || !is_selection(restore);
+	bool wants_all = !is_plain || restore->layout.has_all_groups || !is_selection(restore);
 
 	tool_names_init_from(&restore->names, &restore->layout.roster,
 			     wants_all ? restore->cluster : 0);
@@ -142,8 +142,11 @@ static void find_missing_logs(struct restore *restore)
 	find_missing_control_log(restore);
 	if (wants_all)
 		find_missing_created_logs(restore);
-	/* A plain restore may serve another machine, so this one's file only supplies names. */
-	if (is_plain)
+	/*
+	 * A plain restore may serve another machine, so this one's file then only supplies names. A
+	 * decree must be the same on the machines that have no file.
+	 */
+	if (is_plain && (restore->options->members != 0 || !tool_layout_is_for_node(restore)))
 		restore->names.configured.size_bytes = 0;
 	if (restore->options->survivor != NULL)
 		compare_with_archive(restore);

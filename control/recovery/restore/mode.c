@@ -8,7 +8,7 @@
 #include "control/recovery/restore/internal.h"
 
 #include "consensus/seal/policy.h"
-#include "storage/io/policy.h"
+#include "control/recovery/backup/layout.h"
 
 #include <fcntl.h>
 #include <glob.h>
@@ -19,19 +19,14 @@
 /** The mode that a node's policy names. */
 static enum seal_mode read_policy(const char *path)
 {
-	static struct store_policy policy;
 	int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	enum seal_mode mode = SEAL_MODE_OFF;
-	struct store_problem ignored;
+	uint32_t mode;
 
 	if (folder < 0)
-		return mode;
-	if (store_policy_read(folder, &policy, &ignored) == QR_OK) {
-		policy.text[strcspn(policy.text, " ")] = '\0';
-		(void)!seal_mode_read(policy.text, &mode);
-	}
+		return SEAL_MODE_OFF;
+	mode = tool_layout_read_mode(folder);
 	(void)close(folder);
-	return mode;
+	return mode != STORE_BACKUP_MODE_UNKNOWN ? (enum seal_mode)mode : SEAL_MODE_OFF;
 }
 
 /** The mode in a daemon's snapshot (docs/formats/control.md#the-snapshot-file). */

@@ -356,7 +356,7 @@ void tool_round_run(struct tool_round *round)
 	/* Uploads can take long, so the layout is read first, close to the round's time. */
 	if (round->is_controller &&
 	    store_level_load(&round->directory.directory) >= WIRE_LEVEL_0_6_0)
-		tool_layout_encode(&round->directory, NULL, NULL, &round->layout);
+		tool_layout_encode(&round->directory, NULL, NULL, true, &round->layout);
 	run_steps(round);
 	tool_round_prove_marks(round);
 	(void)tool_round_flush(round);
