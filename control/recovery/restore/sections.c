@@ -94,6 +94,10 @@ enum qr_error tool_layout_check_file(struct restore *restore)
 						   log->partitions, &log->settings};
 	}
 	text = print_sections(restore);
+	if (text.size_bytes == 0 && config->log_count != 0 && restore->options->archive == NULL) {
+		(void)printf("THE BACKUP DOES NOT NAME ITS LOGS, so the [log] sections get its "
+			     "groups in their order: check the names and sizes above.\n");
+	}
 	archive_buffer_add(&text, "", 1);
 	check.text = (const char *)text.data;
 	if (!store_section_check_places(&check)) {
