@@ -316,9 +316,9 @@ def recover_with(nodes, edit, *arguments):
 
 def settings_travel():
   """Names and settings come back with the archive, a file that keeps less is refused, and later changes stay undone"""
-  with archiving.running(nodes=1, logs=("debits:retention_bytes=64M",)) as (nodes, daemons, archive):
+  with archiving.running(nodes=1, logs=("debits:retention_bytes=64M", "full:retention_bytes=30K")) as (nodes, daemons, archive):
     nodes.quorate("log", "create", "orders")
-    for log in ("orders", "debits"):
+    for log in ("orders", "debits", "full"):
       for _ in range(4):
         nodes.quorate("append", log, input=b"0" * 20000 + b"\n")
     archive.enable(interval="200ms")
@@ -334,12 +334,16 @@ def settings_travel():
     archive.wait_restorable()
     for path in glob.glob(f"{nodes.data(1)}/formats*"):  # Without a confirmed level, points are like those of 0.5.0.
       os.unlink(path)
+    wait_for(lambda: nodes.replicas("full")[1]["start"] > 0, 60, "a log is at its limit, which no restore may object to")
     unconfirmed = archive.wait_restorable(time.time() + 2)
+    backup = f"{nodes.directory}/unconfirmed.backup"
+    nodes.quorate("backup", nodes.data(1), "-o", backup)
     daemons.close()
     nodes.kill_all()
     for moment, limit, text in ((quiet, "1M", "It had retention_bytes = 67108864"), (unconfirmed, "1M", None), (unconfirmed, "16K", "at once")):
       status, said = recover_with(nodes, ("64M", limit), *source(archive, moment), "--dry-run")
       check(status == 0 if text is None else status == 1 and text in said, said)
+    equal([recover_with(nodes, ("64M", limit), backup, "--dry-run")[0] for limit in ("1M", "16K")], [0, 1], "the statuses with a backup")
     advised = re.search(r"retention_bytes = (\d+)", said)[1]
     equal(recover_with(nodes, ("64M", advised), *source(archive, unconfirmed), "--dry-run")[0], 0, "the status after the advice")
     rebuild(nodes, daemons, *source(archive, quiet))

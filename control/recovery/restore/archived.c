@@ -147,7 +147,6 @@ static enum qr_error read_layout(struct restore *restore)
 
 	if (restore->options->log != NULL || restore->options->group_given)
 		return QR_OK;
-	tool_names_init_from(&restore->names, &restore->layout.roster, restore->cluster);
 	if (before->size_bytes != 0 &&
 	    (before->size_bytes != after->size_bytes ||
 	     memcmp(before->data, after->data, before->size_bytes) != 0) &&

@@ -86,7 +86,7 @@ void tool_sizes_take(struct tool_sizes *sizes, const struct store_backup_item *i
 
 /** Returns 0 if the file does not limit the partition, or the source shows the limit that it had. */
 static uint64_t find_unchecked_limit(const struct tool_layout *layout,
-				     const struct tool_configured *log)
+				     const struct dp_log_config *log)
 {
 	const struct store_roster_log *row = store_roster_log_of(&layout->roster, log->first_group);
 	struct qr_log_settings settings = log->settings;
@@ -97,21 +97,20 @@ static uint64_t find_unchecked_limit(const struct tool_layout *layout,
 		return 0;
 	if (row != NULL && row->settings.retention_bytes != QR_AS_CONFIGURED)
 		return 0;
-	return log->first_group != 0 && settings.compaction != QR_COMPACTION_ON
-		       ? settings.retention_bytes
-		       : 0;
+	return settings.compaction != QR_COMPACTION_ON ? settings.retention_bytes : 0;
 }
 
 enum qr_error tool_sizes_check_file(struct restore *restore)
 {
 	const struct tool_options *options = restore->options;
+	const struct dp_config *config = tool_names_config(restore->cluster);
 	bool deletes = false;
 
 	/* Survivors keep the file that they ran with. */
-	if (options->group_given || options->log != NULL || options->survivor != NULL ||
-	    (options->check && options->known == 0))
+	if (!tool_layout_is_for_node(restore) || options->survivor != NULL)
 		return QR_OK;
-	TOOL_EACH (const struct tool_configured, log, restore->names.configured) {
+	for (uint32_t l = 0; l < config->log_count; l++) {
+		const struct dp_log_config *log = &config->logs[l];
 		uint64_t limit_bytes = find_unchecked_limit(&restore->layout, log);
 		uint32_t c = QR_SEARCH(restore->copies, restore->count, group, log->first_group);
 		uint64_t size_bytes = 0;
