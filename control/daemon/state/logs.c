@@ -155,21 +155,24 @@ void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 {
 	qr_group end = ctl_state_last_group(log) + 1;
 	uint32_t place = place_of(state, log->name);
-	uint32_t last = state->log_count;
+	uint32_t last = QR_BISECT(i, state->log_count,
+				  state->made[i]->partitions[0].group <= log->partitions[0].group);
 
 	QR_ASSERT(log->partition_count <= CTL_STATE_GROUPS_MAX - state->group_count);
 	for (uint32_t p = log->partition_count, old = state->group_count; p-- > 0;) {
-		for (; old > 0 && state->owners[old - 1].group > log->partitions[p].group; old--)
-			state->owners[old + p] = state->owners[old - 1];
+		uint32_t at = QR_BISECT(i, old, state->owners[i].group <= log->partitions[p].group);
+
+		memmove(state->owners + at + p + 1, state->owners + at,
+			(old - at) * sizeof(state->owners[0]));
+		old = at;
 		state->owners[old + p] = (struct ctl_state_owner){log->partitions[p].group, p, log};
 	}
 	memmove(state->logs + place + 1, state->logs + place,
 		(state->log_count - place) * sizeof(struct ctl_state_log *));
 	state->logs[place] = log;
 	ctl_names_learn(seal_text(ctl_json_word(log->properties, CTL_NAME_PROPERTY)));
-	for (; last > 0 && state->made[last - 1]->partitions[0].group > log->partitions[0].group;
-	     last--)
-		state->made[last] = state->made[last - 1];
+	memmove(state->made + last + 1, state->made + last,
+		(state->log_count - last) * sizeof(struct ctl_state_log *));
 	state->made[last] = log;
 	state->log_count++;
 	state->group_count += log->partition_count;
