@@ -9,6 +9,7 @@ import retention
 import tap
 from cluster import Daemons, wait_for, wait_for_data
 from disk import append_lines, cluster_on_images
+from dynamic import folder
 from tap import check, equal
 from transacting import Refused, Transactor, call, connect, fetch, refusal
 
@@ -233,7 +234,9 @@ def deleted_outcome(nodes):
     nodes.kill(2)
     nodes.start(3)
     nodes.leader("_control")
+    files = folder(nodes, 3, nodes.group("discarded")["group"])
     nodes.quorate("log", "delete", "discarded", "--yes")
+    wait_for(lambda: not os.path.exists(files), 60, "node 3 has removed the log")
     nodes.kill(3)  # It forgets that the log was closed.
     nodes.start(2, 3)
     wait_for(lambda: b"survivor/0 is blocked by a transaction" in nodes.quorate("status", check=False).stderr, 60, "status names the command")
