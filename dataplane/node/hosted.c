@@ -124,7 +124,7 @@ static void open_group(struct dp_core *core, const struct dp_partition *partitio
 static void leave_shared(struct dp_core *core, struct dp_group *group)
 {
 	dp_read_end(core, group);
-	dp_tail_end(core, group);
+	dp_tail_end(core, group, QR_UNKNOWN_GROUP);
 	dp_fetch_forget(core, group);
 	if (core->repairs.repair.group == group &&
 	    !core->repairs.repair.writing) /* A write needs the buffer. */

@@ -111,5 +111,26 @@ def test_control_log():
       nodes.quorate("log", "alter", "orders", "--retention-age", "30d")
 
 
+def test_control_log_diverged():
+  """A control log that was founded again differently on each machine commits nothing, but does not hold up reads of other logs"""
+  with running("1,2,3", logs=()) as (nodes, daemons):
+    for node in nodes.nodes:  # The control log's leader shares a core with one of these.
+      nodes.quorate("log", "create", f"on{node}", "--nodes", str(node))
+      append(nodes, f"on{node}", "kept")
+    nodes.wait_converged("_control")
+    nodes.quorate("backup", nodes.data(2), "--incomplete", "-o", backup := f"{nodes.directory}/backup")
+    daemons.close()
+    nodes.stop()
+    recover(nodes, 1, "--control-log", "--yes")
+    recover(nodes, 2, "--control-log", backup, "--yes")
+    nodes.start()
+    wait_for(lambda: "repeat it with one backup" in status(nodes), PATIENCE_S, "the status names the divergence")
+    daemons.start()
+    said = nodes.quorate("read", "_control", "--timeout", "12", check=False).stderr.decode()
+    check("have diverged" in said, said)
+    for node in nodes.nodes:
+      equal(nodes.quorate("read", f"on{node}", "--timeout", "5").stdout, b"kept\n", f"the log on node {node}")
+
+
 if __name__ == "__main__":
-  tap.run([test_moved_logs, test_holder_is_awaited, test_control_log])
+  tap.run([test_moved_logs, test_holder_is_awaited, test_control_log, test_control_log_diverged])

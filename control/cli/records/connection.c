@@ -36,7 +36,7 @@ static const char *advice(const struct ctl_connection *connection, enum qr_error
 	if (outage != NULL)
 		return outage;
 	if (error == QR_NO_QUORUM || error == QR_TIMED_OUT || error == QR_NOT_LEADER)
-		return "'quorate status' shows which nodes are unreachable";
+		return "'quorate status' shows which nodes are unreachable or have diverged";
 	if (error == QR_BUSY) {
 		return "the cluster has more than it can write, or cannot read its archive: see "
 		       "'quorate status'";

@@ -876,11 +876,15 @@ static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings
 			"%s HAS DIVERGED on %s %s: what was committed there is not what the other "
 			"replicas have, from record %llu (entry %llu) on or earlier; keep a copy "
 			"of its data, find the correct replica with 'quorate diff', and replace "
-			"the wrong replica ('quorate member replace'). After 'quorate log "
-			"continue', the returned node has records that were abandoned",
+			"the wrong replica ('quorate member replace'). After %s",
 			ctl_health_group_name(cluster, health->group).text, some(health->diverged),
 			nodes.text, (unsigned long long)health->differs_offset,
-			(unsigned long long)health->differs_index);
+			(unsigned long long)health->differs_index,
+			health->group == 0
+				? "'quorate recover --control-log', stop all nodes instead, and "
+				  "repeat it with one backup on every machine"
+				: "'quorate log continue', the returned node has records that were "
+				  "abandoned");
 	}
 }
 

@@ -260,8 +260,10 @@ void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request);
 void dp_tail_reply(struct dp_core *core, const struct dp_tail *tail, enum qr_error status);
 void dp_tail_done(struct dp_core *core, const struct qr_read_done *done);
 void dp_tail_applied(struct dp_core *core, struct dp_group *group);
-/** The group is being removed: fail its pending TAIL requests with QR_UNKNOWN_GROUP. */
-void dp_tail_end(struct dp_core *core, const struct dp_group *group);
+/** Fail the group's pending TAIL requests. */
+void dp_tail_end(struct dp_core *core, const struct dp_group *group, enum qr_error error);
+/** Housekeeping: fail them if the leader cannot commit its first entry. */
+void dp_tail_tick(struct dp_core *core, const struct dp_group *group);
 
 /* ---- wait.c ---- */
 

@@ -2,6 +2,9 @@
  * Answers TAIL, a linearizable read of where a log ends (ReadIndex, Raft thesis §6.4). The leader
  * confirms that it still leads, and first applies all that was committed when the request arrived.
  * The steps of transactions (steps.c) and campaigns (election.c) wait for the same confirmation.
+ *
+ * All groups of a core share the table of waiting requests. So a leader that cannot commit its
+ * first entry, as after a divergence, gives its slots up.
  */
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
@@ -9,6 +12,14 @@
 #include "dataplane/node/leader/leader.h"
 
 _Static_assert(DP_TAILS_MAX <= QR_READS_MAX, "consensus takes all tails of one group");
+
+#define STUCK_RETRIES 3 /* of DP_UPKEEP_NS each */
+
+static bool is_stuck(const struct dp_group *group)
+{
+	return dp_group_is_leader(group) && group->status->commit < group->status->term_start &&
+	       group->leader.stuck_retries >= STUCK_RETRIES;
+}
 
 void dp_tail_reply(struct dp_core *core, const struct dp_tail *tail, enum qr_error status)
 {
@@ -48,6 +59,8 @@ void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request)
 		tail = core->clients.tails[t].used ? NULL : &core->clients.tails[t];
 	if (error == QR_OK && dp_room_is_stranded(core, group, group->status->term_start))
 		error = QR_NO_SPACE;
+	if (error == QR_OK && is_stuck(group))
+		error = QR_NO_QUORUM;
 	if (error == QR_OK && tail == NULL)
 		error = QR_BUSY;
 	if (error != QR_OK) {
@@ -64,7 +77,7 @@ void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request)
 	dp_group_step(core, group, &event);
 }
 
-void dp_tail_end(struct dp_core *core, const struct dp_group *group)
+void dp_tail_end(struct dp_core *core, const struct dp_group *group, enum qr_error error)
 {
 	for (uint32_t t = 0; t < DP_TAILS_MAX; t++) {
 		struct dp_tail *tail = &core->clients.tails[t];
@@ -72,8 +85,14 @@ void dp_tail_end(struct dp_core *core, const struct dp_group *group)
 		if (!tail->used || tail->group != group)
 			continue;
 		tail->used = false;
-		dp_tail_reply(core, tail, QR_UNKNOWN_GROUP);
+		dp_tail_reply(core, tail, error);
 	}
+}
+
+void dp_tail_tick(struct dp_core *core, const struct dp_group *group)
+{
+	if (is_stuck(group))
+		dp_tail_end(core, group, QR_NO_QUORUM);
 }
 
 void dp_tail_done(struct dp_core *core, const struct qr_read_done *done)

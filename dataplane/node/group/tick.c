@@ -1,4 +1,5 @@
 /* A group's timer: the ticks of consensus, and the log's housekeeping about once a second. */
+#include "dataplane/node/clients/clients.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
 #include "dataplane/node/repair/repairs.h"
@@ -82,6 +83,7 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 		store_log_retry(group->log);
 		dp_pack_offer(core, group);
 		check_stalled_commit(group);
+		dp_tail_tick(core, group);
 		dp_group_set_floor(group);
 		dp_cleaning_tick(core, group);
 		group->reminder_ns = 0;
