@@ -109,6 +109,12 @@ static inline bool wire_is_incomplete(const struct wire_description *description
 	return description->digest != 0 && description->digest % 4 == 0;
 }
 
+/**
+ * True if the first page comes from a node that is locked out of its peers' history: it hides the
+ * addresses of at least half of the nodes, and knows no leader of its first log.
+ */
+bool wire_is_locked_out(const struct wire_description *description);
+
 void wire_put_describe(struct qr_writer *writer, const struct wire_describe *describe);
 QR_MUST_USE enum qr_error wire_get_describe(const struct wire_message *message,
 					    struct wire_describe *ret_describe);

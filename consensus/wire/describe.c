@@ -30,6 +30,16 @@ _Static_assert(BYTES_WITHOUT_PARTITIONS(WIRE_DESCRIPTION_NODES, WIRE_DESCRIPTION
 		       WIRE_DATAGRAM_MIN,
 	       "advertised addresses leave room for a partition, also as a row");
 
+bool wire_is_locked_out(const struct wire_description *description)
+{
+	uint32_t hidden = 0;
+
+	for (uint32_t i = 0; i < description->node_count; i++)
+		hidden += qr_ip_is_none(description->nodes[i].ip);
+	return description->first == 0 && hidden != 0 && 2 * hidden >= description->node_count &&
+	       (description->partition_count == 0 || description->partitions[0].leader == 0);
+}
+
 void wire_put_describe(struct qr_writer *writer, const struct wire_describe *describe)
 {
 	uint8_t *header = wire_message_begin(writer, WIRE_DESCRIBE, 0);

@@ -321,6 +321,12 @@ def test_founded_again():
     done = subprocess.run([nodes.binary("quorate"), "--endpoints", nodes.host(1), "--cluster", nodes.name, "read", "demo"],
                           capture_output=True, timeout=120, check=True)
     equal(done.stdout.split(), [b"new", b"newer"], "the new cluster's log")
+    locked_first = [nodes.binary("quorate"), "--endpoints", ",".join(map(nodes.host, (3, 1, 2))), "--cluster", nodes.name]
+    for _ in range(5):  # The status asks all nodes at once, and any may answer first.
+      said = subprocess.run([*locked_first, "status"], capture_output=True, timeout=120, check=False).stderr
+      check(b"node 3 belongs to ANOTHER HISTORY" in said and b"node 1 belongs" not in said, said.decode())
+    done = subprocess.run([*locked_first, "read", "demo", "--timeout", "10"], capture_output=True, timeout=120, check=False)
+    equal(done.stdout.split(), [b"new", b"newer"], f"the log, with the old machine as the first address, after {done.stderr}")
 
 
 if __name__ == "__main__":

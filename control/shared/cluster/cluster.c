@@ -139,6 +139,7 @@ struct account {
 	struct inquiry *inquiry;
 	uint64_t version;
 	uint64_t digest;
+	bool is_locked_out; /* of its peers' history, so any other account is better */
 	uint32_t node_count;
 	struct wire_endpoint nodes[WIRE_DESCRIPTION_NODES];
 	uint32_t partition_count;
@@ -154,6 +155,7 @@ struct inquiry {
 	bool is_begun;	 /* a node has given its first page */
 	uint64_t newest; /* the highest version on a first page */
 	bool is_told;
+	bool is_locked_out; /* the account in force */
 };
 
 /** One that was made while running: what else is not known here is so by another configuration. */
@@ -183,7 +185,7 @@ static void close_needless_asks(struct inquiry *inquiry)
 {
 	const struct ctl_cluster *cluster = inquiry->cluster;
 
-	if (!inquiry->is_told || hosts_of_unknown(cluster) != 0)
+	if (!inquiry->is_told || inquiry->is_locked_out || hosts_of_unknown(cluster) != 0)
 		return;
 	for (size_t i = 0; i < inquiry->ask_count; i++) {
 		const struct account *account = &inquiry->accounts[i];
@@ -205,9 +207,11 @@ static void take_account(struct inquiry *inquiry, const struct account *account)
 {
 	struct ctl_cluster *cluster = inquiry->cluster;
 	bool replaces =
-		inquiry->replaces && (!inquiry->is_told || account->version > cluster->version);
+		inquiry->replaces && (!inquiry->is_told || account->version > cluster->version ||
+				      (inquiry->is_locked_out && !account->is_locked_out));
 
 	if (replaces) {
+		inquiry->is_locked_out = account->is_locked_out;
 		cluster->version = account->version;
 		cluster->partition_count = 0;
 		keep_members(cluster, ctl_cluster_answering(cluster)); /* described or not */
@@ -259,7 +263,9 @@ static void take_page(struct dp_ask *ask, const struct wire_description *descrip
 		ask->first = account->partition_count = 0; /* the node's logs have changed */
 		return;
 	}
-	account->version = description->version;
+	if (ask->first == 0)
+		account->is_locked_out = wire_is_locked_out(description);
+	account->version = account->is_locked_out ? 0 : description->version;
 	account->digest = description->digest;
 	/* Of many pages one node's are enough: the others go on when they are asked again. */
 	if (ask->first == 0 && ask->tries == 1 && description->total > PARTITIONS_OF_ALL &&

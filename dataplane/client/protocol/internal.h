@@ -214,6 +214,7 @@ struct dp_pending {
 	uint32_t seed;	  /* DESCRIBE: who was asked last, */
 	uint64_t counter; /* by this datagram */
 	uint32_t refused; /* seeds, by bit: they are of another version or cluster */
+	qr_nodes passed;  /* nodes that have answered once, and are locked out */
 	bool searches;	  /* for a time: TAIL first, then READ */
 	bool campaigns;
 	bool confirms_level;

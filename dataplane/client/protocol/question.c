@@ -433,6 +433,16 @@ enum qr_error dp_client_described(struct dp_client *client, qr_node from,
 	pending = dp_pending_find(client, WIRE_DESCRIBE, description->request);
 	if (pending == NULL || description->first != pending->question.first)
 		return QR_STALE;
+	if (wire_is_locked_out(description)) {
+		/* Such a node is the last resort: all other addresses get their turn first. */
+		if (pending->question.node == 0 && pending->place.port == 0 &&
+		    !qr_nodes_has(pending->passed, from)) {
+			pending->passed |= qr_nodes_of(from);
+			pending->route.timer_at = 0;
+			return QR_OK;
+		}
+		description->version = 0; /* The versions of two histories do not compare. */
+	}
 	learn(client, from, description);
 	if (pending->question.node == 0 && pending->cursor != 0)
 		client->describe_cursor = pending->cursor - 1;
