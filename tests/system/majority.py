@@ -88,10 +88,10 @@ def restore_all(nodes, paths):
         paths.reverse()
         said = nodes.quorate_log("restore", *paths, nodes.data(node), "--node", str(node),
                                  "--members", "1,2", "--cluster", NAME)
-        check("group 1: WITHOUT A VOTE, ITS VOTERS ARE NOW 1 2; what only 3 4 5 had is lost" in said,
+        check("group 1: demo/0, WITHOUT A VOTE, ITS VOTERS ARE NOW 1 2; what only 3 4 5 had is lost" in said,
               said)
-        check("group 3: WITHOUT A VOTE, ITS VOTERS ARE NOW 2; what only 3 4 had" in said, said)
-        check("group 4: WITHOUT A VOTE, ITS VOTERS ARE NOW 1 2; enough previous voters for an election are here: nothing "
+        check("group 3: solo/0, WITHOUT A VOTE, ITS VOTERS ARE NOW 2; what only 3 4 had" in said, said)
+        check("group 4: kept/0, WITHOUT A VOTE, ITS VOTERS ARE NOW 1 2; enough previous voters for an election are here: nothing "
               "acknowledged is lost" in said, said)
         fingerprints.add(re.search("fingerprint ([0-9a-f]{8})", said).group(1))
     diag(said.strip())

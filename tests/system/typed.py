@@ -119,9 +119,11 @@ def names_in_a_backup():
         for start in ("group 0: _control, ", "group 1: demo/0, entries ", "group 2: wide/0, ",
                       "group 3: wide/1, ", "group 65536: orders/0, entries "):
             check(start in said, f"{start!r} is not in {said}")
-        said = run(nodes, "quorate", "--config", nodes.config, *command,
+        with open(nodes.config) as own, open(other := nodes.config + ".other", "w") as file:
+            file.write(own.read().replace("[log demo]", "[log foreign]"))
+        said = run(nodes, "quorate", "--config", other, *command,
                    QUORATE_CLUSTER_NAME="another")[1]
-        check("group 1: entries " in said, f"a name of another cluster's: {said}")
+        check("group 1: demo/0, entries " in said, f"a name of another cluster's: {said}")
 
 
 if __name__ == "__main__":
