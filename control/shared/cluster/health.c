@@ -962,10 +962,10 @@ static void find_foreign(const struct ctl_cluster *cluster, struct ctl_findings 
 		ctl_findings_add(
 			findings,
 			"node %u belongs to ANOTHER HISTORY than node %u, and is locked out. It "
-			"was restored differently, or is older than a restore: start it with an "
-			"empty directory if the others serve, and else recover all nodes with the "
-			"same options",
-			qr_nodes_take(&foreign), witness);
+			"may have acknowledged records that the others lack. If those serve, stop "
+			"it, and run 'quorate recover --survivors %u' on its machine, which names "
+			"such records. Otherwise recover all nodes with the same options",
+			qr_nodes_take(&foreign), witness, witness);
 	}
 }
 

@@ -197,6 +197,7 @@ static void a_lone_foreign_node_does_not_blame_the_others(void **state)
 	(void)state;
 	cluster.members[2].foreign = qr_nodes_of(1) | qr_nodes_of(2);
 	expect_problem("node 3 belongs to ANOTHER HISTORY than node 1");
+	expect_problem("run 'quorate recover --survivors 1' on its machine");
 	expect_no_problem("node 2 belongs");
 }
 
