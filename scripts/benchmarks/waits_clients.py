@@ -17,6 +17,7 @@ import tap
 
 from . import host
 
+PEERS_MODULE = os.path.join(tap.SOURCE, "tests/bench/peers/go.mod")  # pins the franz-go of the published figures
 NAMES = ("java", "librdkafka", "franz-go", "pipeline")  # also of their topics
 
 
@@ -62,7 +63,7 @@ def install() -> dict[str, list[str]]:
   ecosystem: Any = kafka_ecosystem
   shutil.copytree(ecosystem.FOLDER, ecosystem.WORK, dirs_exist_ok=True)
   folder, jars = os.path.join(ecosystem.WORK, "waits"), jvm.class_path()
-  host.output(["go", "build", "-trimpath", "-buildvcs=false"], 900, cwd=folder)
+  host.output(["go", "build", "-trimpath", "-buildvcs=false", f"-modfile={PEERS_MODULE}", "-o", "waits", "main.go"], 900, cwd=folder)
   host.output(["javac", "-proc:none", "-cp", jars, "Waits.java"], cwd=folder)
   java = ["java", *jvm.QUICK_START, "-Dorg.slf4j.simpleLogger.showDateTime=true", "-cp", f"{folder}:{jars}", "Waits"]
   confluent = [*ecosystem.confluent_python(), f"{folder}/confluent.py"]
