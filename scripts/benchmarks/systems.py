@@ -519,7 +519,7 @@ def build_harness(build: str, name: str) -> None:
 
   def maven(goal: str, target: str, *flags: str) -> None:
     run("mvn", "--quiet", "--batch-mode", f"-Dmaven.repo.local={folder}/maven", f"-DoutputDirectory={target}", *flags,
-        f"org.apache.maven.plugins:maven-dependency-plugin:3.8.1:{goal}")
+        f"org.apache.maven.plugins:maven-dependency-plugin:3.11.0:{goal}")
 
   if name == "aeron":
     jar = os.path.join(folder, AERON_JAR)

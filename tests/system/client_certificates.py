@@ -293,7 +293,7 @@ def java(site):
 
   site.change("post", "/v1/users", {"name": "boss", "roles": ["admin"], "certificate": "CN=boss"})
   boss, app = (settings(issue(site, name, site.ca)) for name in ("CN=boss", "CN=java,O=Big Corp"))
-  with jvm.running(jvm.class_path(), site.kafka.bootstrap(), site.nodes.directory) as tools:
+  with jvm.running(jvm.class_path("latest"), site.kafka.bootstrap(), site.nodes.directory) as tools:
     tools.tool("acls", *boss, "--add", "--allow-principal", "User:CN=java,O=Big Corp", "--producer", "--topic", "secret")
     tools.tool("configs", *boss, "--alter", "--user", "CN=java,O=Big Corp", "--add-config", "producer_byte_rate=123456")
     check("123456" in tools.tool("configs", *boss, "--describe", "--user", "CN=java,O=Big Corp"), "the quota does not read back")
@@ -306,7 +306,7 @@ def java(site):
 
 def principals(site):
   """Random names read as they do in Java"""
-  jvm.class_path()
+  jvm.class_path("latest")
   luck = random.Random(1)
   kinds = [getattr(NameOID, kind) for kind in ("COMMON_NAME ORGANIZATION_NAME ORGANIZATIONAL_UNIT_NAME LOCALITY_NAME STATE_OR_PROVINCE_NAME STREET_ADDRESS "
                                                "USER_ID TITLE EMAIL_ADDRESS DOMAIN_COMPONENT").split()]

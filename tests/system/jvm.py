@@ -13,7 +13,7 @@ from cluster import mortal
 FOLDER = os.path.join(tap.SOURCE, "tests", "system", "java")
 PARENT_POM = os.path.join(tap.SOURCE, "tests", "bench", "peers", "pom.xml")
 QUICK_START = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData")
-TOOLS = {"topics": "org.apache.kafka.tools.TopicCommand", "configs": "kafka.admin.ConfigCommand",
+TOOLS = {"topics": "org.apache.kafka.tools.TopicCommand", "configs": "org.apache.kafka.tools.ConfigCommand kafka.admin.ConfigCommand",
          "consumer-groups": "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
          "delete-records": "org.apache.kafka.tools.DeleteRecordsCommand", "log-dirs": "org.apache.kafka.tools.LogDirsCommand",
          "transactions": "org.apache.kafka.tools.TransactionsCommand", "acls": "org.apache.kafka.tools.AclCommand",
@@ -27,14 +27,17 @@ def read(path):
 
 
 def class_path(project=""):
-  """The jars of the pom.xml in the subfolder `project` of java/. Maven runs only if the build directory has no usable list of them."""
+  """The jars of the pom.xml in the subfolder `project` of java/. Maven runs only if the build directory has no usable list of them.
+
+  Without a project, Kafka has the version that the benchmarks measure, that the oracle compares with, and that Move.java is written for.
+  """
   tap.need("java", "maven")
   folder = os.path.join(FOLDER, project)
-  poms = read(os.path.join(folder, "pom.xml")) + read(PARENT_POM)
+  poms = "".join(map(read, (f"{folder}/pom.xml", f"{FOLDER}/pom.xml", PARENT_POM)))
   listing = os.path.join(tap.BUILD, f"kafka-jars-{hashlib.sha256(poms.encode()).hexdigest()[:12]}")
   if not os.path.exists(listing) or not all(map(os.path.exists, read(listing).split(":"))):
     command = ["mvn", "--quiet", "--batch-mode", "--strict-checksums", "--update-snapshots", f"-Dmdep.outputFile={os.path.abspath(listing)}",
-               "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath"]
+               "org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath"]
     environment = {**os.environ, "MAVEN_OPTS": " ".join([*QUICK_START, os.environ.get("MAVEN_OPTS", "")])}
     done = subprocess.run(mortal(command), cwd=folder, env=environment, capture_output=True, text=True, timeout=300, check=False)
     if done.returncode != 0 and "Could not transfer" in done.stdout and "Checksum validation" not in done.stdout:

@@ -32,7 +32,7 @@ WORKER = {"group.id": "connect", "listeners": "http://127.0.0.1:0", "plugin.disc
 
 @contextlib.contextmanager
 def running():
-  jars = jvm.class_path()
+  jars = jvm.class_path("latest")
   with gateways.running(LOGS, SETTINGS) as site, Daemons(site.nodes) as daemons, jvm.running(jars, site.bootstrap(), site.nodes.directory) as site.java:
     daemons.start()
     yield site

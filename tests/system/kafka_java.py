@@ -17,7 +17,7 @@ SETTINGS = {"control": {"nodes": "1,2,3"}}
 
 @contextlib.contextmanager
 def running():
-  jars = jvm.class_path()
+  jars = jvm.class_path("latest")
   with gateways.running(LOGS, SETTINGS) as site, Daemons(site.nodes) as daemons, jvm.running(jars, site.bootstrap(), site.nodes.directory) as site.java:
     daemons.start()
     yield site

@@ -33,7 +33,7 @@ def login(site, name, password, bits=256):
 
 @contextlib.contextmanager
 def running():
-  jars = jvm.class_path()
+  jars = jvm.class_path("latest")
   with tap.small_cluster({"control": {"nodes": "1,2,3", "spare": "16"}}, nodes=4, security="required") as nodes, controld.Daemons(nodes) as daemons:
     site = callers.Site(nodes, daemons)
     site.kafka = gateways.Gateways(nodes, loops=2)

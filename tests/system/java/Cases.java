@@ -5,6 +5,7 @@
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.*;
+import java.lang.reflect.Proxy;
 import java.time.Duration;
 import java.util.*;
 import java.util.concurrent.*;
@@ -15,7 +16,6 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicCollection;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.*;
-import org.apache.kafka.common.utils.Exit;
 import org.apache.kafka.connect.cli.ConnectDistributed;
 import org.apache.kafka.connect.runtime.Connect;
 import org.apache.kafka.streams.*;
@@ -409,11 +409,32 @@ public class Cases {
   static final ByteArrayOutputStream logged = new ByteArrayOutputStream();
   static Integer exitStatus; // of the first exit, because some tools catch the exception that stands for it
 
+  /** Loads a class that has moved between Kafka's releases, by the first of its names that exists. Spaces separate them. */
+  static Class<?> find(String names) throws ClassNotFoundException {
+    var parts = names.split(" ", 2);
+    try {
+      return Class.forName(parts[0]);
+    } catch (ClassNotFoundException absent) {
+      if (parts.length == 1)
+        throw absent;
+      return find(parts[1]);
+    }
+  }
+
+  static void catchExits() throws ReflectiveOperationException {
+    var exit = find("org.apache.kafka.common.utils.internals.Exit org.apache.kafka.common.utils.Exit");
+    var procedure = Class.forName(exit.getName() + "$Procedure");
+    exit.getMethod("setExitProcedure", procedure).invoke(null, Proxy.newProxyInstance(exit.getClassLoader(), new Class<?>[] {procedure}, (_, _, arguments) -> {
+      exitStatus = exitStatus != null ? exitStatus : (Integer) arguments[0];
+      throw new Error("exit");
+    }));
+  }
+
   static int run(String name, String[] arguments) {
     exitStatus = null;
     try {
       if (name.contains(".")) {
-        Class.forName(name).getMethod("main", String[].class).invoke(null, (Object) arguments);
+        find(name).getMethod("main", String[].class).invoke(null, (Object) arguments);
       } else {
         Class<?>[] types = Collections.nCopies(arguments.length, String.class).toArray(new Class<?>[0]);
         Cases.class.getDeclaredMethod(name, types).invoke(null, (Object[]) arguments);
@@ -427,17 +448,14 @@ public class Cases {
     return exitStatus != null ? exitStatus : 0;
   }
 
-  public static void main(String[] unused) throws IOException {
+  public static void main(String[] unused) throws IOException, ReflectiveOperationException {
     var json = new ObjectMapper();
     var input = new BufferedReader(new InputStreamReader(System.in));
     var output = System.out;
     var printed = new ByteArrayOutputStream();
     System.setOut(new PrintStream(printed, true));
     System.setErr(new PrintStream(logged, true));
-    Exit.setExitProcedure((status, message) -> {
-      exitStatus = exitStatus != null ? exitStatus : status;
-      throw new Error("exit");
-    });
+    catchExits();
     for (String line; (line = input.readLine()) != null; printed.reset(), logged.reset()) {
       String[] words = json.readValue(line, String[].class);
       int status = run(words[0], Arrays.copyOfRange(words, 1, words.length));

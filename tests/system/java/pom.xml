@@ -1,4 +1,4 @@
-<!-- Kafka's client, tools, Streams, Connect and MirrorMaker for jvm.py. The parent pins their version, and brings the broker's jar, which holds ConfigCommand. -->
+<!-- Kafka's client, tools, Streams, Connect and MirrorMaker for jvm.py. The parent pins their version, and brings the broker's jar, which holds ConfigCommand in Kafka 4.2. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <parent>
@@ -8,6 +8,7 @@
     <relativePath>../../bench/peers/pom.xml</relativePath>
   </parent>
   <artifactId>clients</artifactId>
+  <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>

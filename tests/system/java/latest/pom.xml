@@ -1,0 +1,20 @@
+<!-- The parent's jars in Kafka's latest release, for the tests of its clients, tools, Streams and Connect. -->
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>quorate</groupId>
+    <artifactId>clients</artifactId>
+    <version>0</version>
+  </parent>
+  <artifactId>latest</artifactId>
+  <properties>
+    <kafka.version>4.4.0</kafka.version>
+  </properties>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>connect-mirror-client</artifactId>
+      <version>${kafka.version}</version>
+    </dependency>
+  </dependencies>
+</project>
