@@ -52,6 +52,7 @@ def told_problems():
     text = sources("http", "gate", "oauth", "api", "api/records", "services/*", "../shared/registry", "../shared/services")
     codes = set(re.findall(r'ctl_http_problem\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
     codes |= set(re.findall(r'(?:ctl_api_refuse|ctl_records_problem)\(\s*[^"]*?\s*\d{3},\s*"([a-z-]+)"', text))
+    codes |= set(re.findall(r'\d{3},\s*code_of\(\w+,\s*"([a-z-]+)"', text))
     codes |= set(re.findall(r'QR_TOO_LARGE \? "([a-z-]+)" : "([a-z-]+)"', text)[0])
     for kind in ("user", "client", "role", "issuer"):  # control/daemon/identity makes them of the kind's name
         codes |= {f"no-such-{kind}", f"{kind}-exists"}
