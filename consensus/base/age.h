@@ -10,6 +10,12 @@
 /* Only a step back leaves a stamp this far in the future. Nearer stamps wait for their time. */
 #define QR_AGE_FUTURE_NS ((qr_ns)3600 * 1000000000)
 
+/** A forward step of the clocks. */
+struct qr_leap {
+	uint64_t size_ns; /* 0: none */
+	uint64_t at_ns;	  /* the time just after the step, since 1970 */
+};
+
 /** A reading of the guarded clock. With all zeros, nothing is old. */
 struct qr_guarded_clock {
 	uint64_t now_ns;  /* since 1970 */

@@ -249,6 +249,7 @@ bool dp_process_watch_founding(struct dp_process *process)
 
 		dp_host_update_level(host, false);
 		dp_host_spread_revisions(host);
+		dp_host_keep_leap(host);
 		again |= dp_host_watch_history(host);
 		if (host->heard != 0 || host->directory.is_first || host->directory.unproven)
 			be_heard(host);

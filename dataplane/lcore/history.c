@@ -7,14 +7,18 @@
  *
  * A change is durable before the cores see it. After a crash, the node decides again.
  *
+ * The latest step of the clocks is stored here too. A crash loses one of the last two seconds.
+ *
  * A node withdraws when it hears that a recovery has declared it lost. A file remembers that,
  * because the survivors may be down at its next start.
  */
 #include "dataplane/lcore/history.h"
 
 #include "dataplane/keys/keys.h"
+#include "dataplane/node/cluster/clock.h"
 #include "dataplane/node/cluster/history.h"
 #include "storage/io/history.h"
+#include "storage/io/leap.h"
 
 #define EAGER_NS ((qr_ns)10000000000u) /* so long after its start a node expects news soon */
 
@@ -25,6 +29,7 @@ enum qr_error dp_host_load_history(struct dp_host *host, struct dp_problem *prob
 
 	if (error != QR_OK)
 		return dp_host_explain(host, error, problem);
+	host->leap = store_leap_load(&host->directory);
 	store_history_share(host->process->config.run_dir, host->node, &host->published->history);
 	host->history.eager_until_ns = dp_clock_now() + EAGER_NS;
 	host->published->is_replaced = store_history_is_replaced(host->directory.fd);
@@ -122,4 +127,21 @@ bool dp_host_watch_history(struct dp_host *host)
 		report_foreign(host, heard.foreign);
 	}
 	return dp_clock_now() < host->history.eager_until_ns;
+}
+
+static bool differ(uint64_t a_ns, uint64_t b_ns)
+{
+	return qr_later(a_ns, b_ns) - qr_earlier(a_ns, b_ns) > DP_CLOCK_LIMIT_NS;
+}
+
+void dp_host_keep_leap(struct dp_host *host)
+{
+	struct qr_leap leap = dp_core_leap(host->runners[0].core);
+	bool has_changed = differ(leap.size_ns, host->leap.size_ns) ||
+			   (leap.size_ns != 0 && differ(leap.at_ns, host->leap.at_ns));
+
+	/* The logs report a full or failing disk, and the next call tries again. */
+	if (has_changed && host->published->level.confirmed >= WIRE_LEVEL_0_6_0 &&
+	    store_leap_save(&host->directory, leap, &host->cause) == QR_OK)
+		host->leap = leap;
 }

@@ -8,5 +8,7 @@
 QR_MUST_USE enum qr_error dp_host_load_history(struct dp_host *host, struct dp_problem *problem);
 /** Act on what the node's peers have introduced. Returns true to be called again soon. */
 bool dp_host_watch_history(struct dp_host *host);
+/** Store a step of the clocks that the cores have noticed. */
+void dp_host_keep_leap(struct dp_host *host);
 
 #endif

@@ -16,6 +16,7 @@
 #ifndef DP_LCORE_INTERNAL_H
 #define DP_LCORE_INTERNAL_H
 
+#include "consensus/base/age.h"
 #include "consensus/base/assert.h"
 #include "consensus/base/prng.h"
 #include "dataplane/host/clock.h"
@@ -64,6 +65,7 @@ struct dp_host {
 		int fd;
 	} shared; /* the cores' read caches, which the gateway maps: node.c */
 	uint32_t incarnation;
+	struct qr_leap leap;   /* as the directory has it */
 	bool level_is_unsaved; /* level.c, like the next two */
 	uint8_t daemon_level;
 	qr_ns daemon_heard_ns;

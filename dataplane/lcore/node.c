@@ -7,6 +7,7 @@
  */
 #include "dataplane/lcore/internal.h"
 #include "dataplane/node/clients/cache.h"
+#include "dataplane/node/cluster/clock.h"
 
 #include "dataplane/keys/keys.h"
 #include "dataplane/lcore/history.h"
@@ -168,6 +169,7 @@ static enum qr_error build_core(struct dp_host *host, struct dp_runner *runner,
 	config.sparse = &sparse;
 	dp_keys_random(&config.entropy, sizeof(config.entropy));
 	runner->core = dp_core_create(&runner->arena, &config, dp_clock_now());
+	dp_core_set_leap(runner->core, host->leap);
 	seal_wipe(&config.entropy, sizeof(config.entropy));
 	qr_arena_seal(&runner->arena);
 	if (!connect_parts(runner, config.places))

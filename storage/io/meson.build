@@ -12,6 +12,7 @@ qr_store_io_sources = files(
   'history.c',
   'journal.c',
   'lag.c',
+  'leap.c',
   'level.c',
   'lost.c',
   'nodes.c',

@@ -183,6 +183,33 @@ static void a_restarted_node_remembers_the_step(void **state)
 	story_end(story);
 }
 
+/* The simulator has no directory, so the test carries the leap across the restart. */
+static void a_stored_step_outlasts_a_restart_of_all_nodes(void **state)
+{
+	struct story *story = begin(486, 1);
+	struct sim_node *node = &story->world.nodes[1];
+	struct qr_guarded_clock clock;
+	struct qr_leap leap;
+	uint64_t before_ns;
+
+	(void)state;
+	story_run(story, 5 * STORY_SECOND);
+	before_ns = dp_clock_time(node->core);
+	set_clocks(story, 30 * DAY_NS);
+	leap = dp_core_leap(node->core);
+	assert_true(sim_node_crash(&story->world, 1, false, story->world.now_ns + STORY_SECOND));
+	STORY_AWAIT(story, story_all_run(story));
+	dp_core_set_leap(node->core, leap);
+	story_run(story, 2 * STORY_SECOND);
+	/* The pause after a start is over. */
+	node->core->cluster.clock.since_ns -= DAY_NS;
+	node->core->cluster.clock.stepped_ns -= DAY_NS;
+	clock = dp_clock_guarded(node->core, story_group(story, 1));
+	assert_in_range(qr_age(&clock, before_ns), 5 * STORY_SECOND, 20 * STORY_SECOND);
+	assert_in_range(qr_age(&clock, leap.at_ns), 5 * STORY_SECOND, 20 * STORY_SECOND);
+	story_end(story);
+}
+
 static void full_disks_are_freed_in_time_after_a_step(void **state)
 {
 	struct story *story = begin(486, 3);
@@ -317,6 +344,7 @@ int main(void)
 		cmocka_unit_test(clocks_that_leap_together_make_nothing_old),
 		cmocka_unit_test(a_step_and_its_return_neither_hasten_nor_stop_retention),
 		cmocka_unit_test(a_restarted_node_remembers_the_step),
+		cmocka_unit_test(a_stored_step_outlasts_a_restart_of_all_nodes),
 		cmocka_unit_test(full_disks_are_freed_in_time_after_a_step),
 		cmocka_unit_test(a_group_outlasts_steps_and_full_disks),
 		cmocka_unit_test(times_go_on_after_a_start_with_clocks_that_are_behind),

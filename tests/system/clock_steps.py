@@ -4,6 +4,7 @@
 import contextlib
 import json
 import os
+import pathlib
 import shutil
 import sys
 import time
@@ -71,6 +72,23 @@ def compaction(nodes):
   await_offsets(nodes, "table", [0, 5])
   nodes.quorate("log", "alter", "table", "--retention-age", "1s")
   await_offsets(nodes, "table", [])
+
+
+def restarts(nodes):
+  """The node stores a step, still knows it after a crash, and forgets it when the clock returns"""
+  def stored_days():
+    path = pathlib.Path(nodes.data(1), "leap")
+    return round(int.from_bytes(path.read_bytes()[24:], "little") / 1e9 / DAY_S) if path.exists() else 0
+
+  step(nodes, 30)
+  wait_for(lambda: stored_days() == 30, 30, "the step is stored")
+  nodes.daemons.stop(1)
+  nodes.kill(1)
+  start(nodes)
+  step(nodes, 20)
+  wait_for(lambda: stored_days() == 20, 30, "the rest of the step is stored")
+  step(nodes, 0)
+  wait_for(lambda: stored_days() == 0, 30, "the step is forgotten")
 
 
 def transactions(nodes):
@@ -142,4 +160,4 @@ def backups(nodes):
     await_offsets(nodes, "saved", [0, newest])
 
 
-tap.run([compaction, transactions, trims_and_groups, added_partitions, backups], running)
+tap.run([compaction, restarts, transactions, trims_and_groups, added_partitions, backups], running)

@@ -11,7 +11,8 @@
  *
  * A crash forgets all readings. A starting node delays nothing else, but expires no record by age
  * until it or a peer has followed the agreed time for an hour. So a clock that is set soon after
- * the machines boot does no harm. A node also learns of earlier jumps from its peers.
+ * the machines boot does no harm. A node also learns of earlier jumps from its peers, and
+ * stores the latest one in its directory, for a restart of all nodes.
  *
  * Restored data may be older than every limit. So for a week after a restore, ages count from the
  * restore at the earliest. The history file has its time, so a crash does not end that.
@@ -102,6 +103,38 @@ static void note_leap(struct dp_core *core, uint64_t middle_ns)
 	clock->stepped_ns = core->now_ns;
 }
 
+void dp_core_set_leap(struct dp_core *core, struct qr_leap leap)
+{
+	core->cluster.clock.earlier = core->cluster.clock.shown = leap;
+}
+
+struct qr_leap dp_core_leap(const struct dp_core *core)
+{
+	const struct qr_leap *shown = &core->cluster.clock.shown;
+
+	return (struct qr_leap){__atomic_load_n(&shown->size_ns, __ATOMIC_RELAXED),
+				__atomic_load_n(&shown->at_ns, __ATOMIC_RELAXED)};
+}
+
+static void update_leaps(struct dp_core *core)
+{
+	struct dp_clock *clock = &core->cluster.clock;
+	uint64_t now_ns = clock->middle_ns + core->now_ns;
+	struct qr_leap leap = clock->earlier;
+
+	if (now_ns < leap.at_ns) { /* The step was taken back, perhaps while the node was down. */
+		leap.size_ns -= qr_earlier(leap.at_ns - now_ns, leap.size_ns);
+		leap.at_ns = now_ns;
+		clock->earlier = leap;
+	}
+	if (clock->leap_ns != 0) {
+		leap.size_ns = qr_later(leap.size_ns, clock->leap_ns);
+		leap.at_ns = clock->middle_ns + clock->stepped_ns;
+	}
+	__atomic_store_n(&clock->shown.size_ns, leap.size_ns, __ATOMIC_RELAXED);
+	__atomic_store_n(&clock->shown.at_ns, leap.at_ns, __ATOMIC_RELAXED);
+}
+
 static void adopt(struct dp_core *core, const struct reading *readings, uint32_t count)
 {
 	struct dp_clock *clock = &core->cluster.clock;
@@ -118,6 +151,7 @@ static void adopt(struct dp_core *core, const struct reading *readings, uint32_t
 	clock->latest_ns = readings[count - 1].ahead_ns;
 	for (uint32_t r = 0; r < count; r++)
 		clock->agreeing |= qr_nodes_of(readings[r].node);
+	update_leaps(core);
 }
 
 /** The sole survivor of a lost majority still knows the lost nodes, but cannot wait for them. */
@@ -385,6 +419,13 @@ struct qr_guarded_clock dp_clock_guarded(const struct dp_core *core, const struc
 
 	if (!has_majority(group, clock->agreeing))
 		return (struct qr_guarded_clock){0};
+	if (clock->earlier.size_ns != 0) {
+		/* Unless the clocks have stepped again, they have been steady since that leap. */
+		if (clock->leap_ns == 0 && clock->stepped_ns == clock->since_ns)
+			guarded.steady_ns =
+				guarded.now_ns - qr_earlier(clock->earlier.at_ns, guarded.now_ns);
+		guarded.leap_ns = qr_later(guarded.leap_ns, clock->earlier.size_ns);
+	}
 	if (known_ns < SETTLED_NS) /* the start counts as a leap of unknown size */
 		count_leap(&guarded, known_ns);
 	if (spares_restored(core, guarded.now_ns))

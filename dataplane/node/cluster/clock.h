@@ -30,6 +30,11 @@ struct dp_clock_view {
 /** Context: the owning core only, between turns. */
 void dp_clock_view(const struct dp_core *core, struct dp_clock_view *ret_view);
 
+/** Give a new core the leap that its node has stored, before the core's first turn. */
+void dp_core_set_leap(struct dp_core *core, struct qr_leap leap);
+/** The leap that the node should store. Safe on any thread; a torn result is right a second later. */
+struct qr_leap dp_core_leap(const struct dp_core *core);
+
 /* ---- inside the core ---- */
 
 struct dp_group;
@@ -62,6 +67,8 @@ struct dp_clock {
 
 	uint64_t leap_ns; /* the forward steps of the agreed time that have not been taken back */
 	qr_ns stepped_ns; /* when it last stepped in either direction, or became known */
+	struct qr_leap earlier; /* from before this start; peers are not told of it */
+	struct qr_leap shown;	/* both leaps as one; another thread reads it */
 };
 
 /** Compare the clocks and send readings, when either is due. Call this in every turn. */
