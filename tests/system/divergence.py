@@ -27,12 +27,27 @@ def problems(nodes) -> tuple[int, str]:
     return done.returncode, done.stderr.decode()
 
 
-def live_on(nodes, word: str) -> None:
-    """One of the two histories: everybody stops with the same log."""
+def live_on(nodes, word: str) -> int:
+    """One of the two histories: everybody stops with the same log. Returns its last term."""
     nodes.start()
     nodes.quorate("append", "demo", input=lines(word, 50))
     nodes.wait_converged()
+    term = max(replica["term"] for replica in nodes.replicas().values())
     nodes.stop()
+    return term
+
+
+def start_others(nodes, stranger_term: int) -> None:
+    """The others would refuse what the stranger sends as a leader, so they must commit an entry of a later term.
+    One start is not always enough, because a busy machine causes additional elections in either history."""
+    others = [node for node in nodes.nodes if node != STRANGER]
+    for _ in range(stranger_term + 1):
+        nodes.start(*others)
+        nodes.quorate("read", "demo")  # A leader answers once it has committed an entry of its term.
+        if min(replica["term"] for replica in nodes.replicas().values()) > stranger_term:
+            return
+        nodes.stop(*others)
+    check(False, f"the others never passed term {stranger_term}")
 
 
 def exchange(nodes, aside: str) -> None:
@@ -68,7 +83,7 @@ def other_files_are_found() -> None:
         copies = {node: os.path.join(nodes.directory, f"copy-{node}") for node in nodes.nodes}
         for node, copy in copies.items():
             shutil.copytree(nodes.data(node), copy)
-        live_on(nodes, "wrong")
+        stranger_term = live_on(nodes, "wrong")
         os.rename(nodes.data(STRANGER), aside)
         for node, copy in copies.items():
             shutil.rmtree(nodes.data(node), ignore_errors=True)
@@ -77,9 +92,7 @@ def other_files_are_found() -> None:
         live_on(nodes, "right")
 
         exchange(nodes, aside)
-        # If the stranger led, the others would refuse what it sends, and nothing could be appended.
-        nodes.start(*(node for node in nodes.nodes if node != STRANGER))
-        nodes.leader()
+        start_others(nodes, stranger_term)
         nodes.start(STRANGER)
         wait_found(nodes)
         nodes.quorate("append", "demo", input=lines("more", 10))
