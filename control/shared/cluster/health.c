@@ -382,7 +382,9 @@ static void report_lone_loss(const struct wire_partition *partition, qr_node nod
 {
 	ctl_findings_add(findings,
 			 "%s/%u has no leader: node %u, its only voter, may have lost "
-			 "acknowledged records: see 'A journal is damaged' in " RECOVERY_PAGE,
+			 "acknowledged records through damage, or runs on an older copy of its "
+			 "directory; mount the right disk, or continue with the survivors: "
+			 "see " MAJORITY_PAGE,
 			 partition->name, partition->partition, node);
 }
 

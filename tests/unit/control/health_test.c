@@ -419,6 +419,7 @@ static void a_log_that_waits_for_founders_says_for_whom(void **state)
 	}
 	expect_problem("events/0 is new: its nodes are finding each other; try again");
 	cluster.replica_count = 2;
+	cluster.members[2].cores[0].answered = false;
 	expect_problem("it is not known whether node 3 had it before; start quorated there");
 }
 
@@ -605,7 +606,7 @@ static void an_only_voter_is_reported_without_others(void **state)
 	replicas[0].group.leader = 0;
 	expect_problem("events/0 has no leader: its only voter answers; an election");
 	replicas[0].group.role = WIRE_ROLE_NON_VOTER;
-	expect_problem("may have lost acknowledged records: see 'A journal is damaged'");
+	expect_problem("directory; mount the right disk, or continue with the survivors: see ");
 	expect_no_problem("other");
 	expect_no_problem("filled");
 	replicas[0].health.stage = WIRE_HEALTH_LOST;
