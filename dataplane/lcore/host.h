@@ -32,7 +32,7 @@ struct dp_process_options {
 	qr_nodes nodes;	       /* hosted here */
 	uint32_t fabric_extra; /* more endpoints on the in-process fabric, for clients */
 	bool quiet;	       /* do not print the memory budget and the banner */
-	const int *witnesses;  /* descriptors by node, which stay the caller's; -1 or NULL: none */
+	bool keeps_witness;    /* of older copies, outside the data directories */
 	/* Called in dp_process_start when all is open and no core has taken a turn; or NULL. */
 	void (*before_polling)(void *context);
 	void *context;

@@ -133,7 +133,7 @@ struct dp_process {
 	sem_t released;		 /* posted for each of them when it may */
 	sem_t ended;		 /* posted by each thread as its last act */
 	bool has_semaphores;
-	const int *witnesses;
+	bool keeps_witness;
 	void (*before_polling)(void *context);
 	void *context;
 

@@ -171,7 +171,7 @@ enum qr_error dp_process_create(const struct dp_process_options *options,
 	if (process == NULL)
 		return dp_refuse(ret_problem, QR_NO_MEMORY, "out of memory");
 	process->config = *options->config;
-	process->witnesses = options->witnesses;
+	process->keeps_witness = options->keeps_witness;
 	process->before_polling = options->before_polling;
 	process->context = options->context;
 	dp_plan_init(&process->plan, &process->config, options->nodes, options->fabric_extra);

@@ -15,6 +15,7 @@
 
 #include <pthread.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #define ADVANCE_NS (2 * QR_SECOND)
 
@@ -106,18 +107,28 @@ static enum qr_error forget_votes(struct dp_host *host, struct dp_problem *probl
 
 enum qr_error dp_host_consult_witness(struct dp_host *host, struct dp_problem *problem)
 {
-	const int *witnesses = host->process->witnesses;
+	const struct dp_config *config = &host->process->config;
 	struct store_witness *file;
 	enum qr_error error;
+	int fd;
 
-	if (witnesses == NULL || witnesses[host->node] < 0)
+	if (!host->process->keeps_witness)
 		return dp_host_begin(host, 0, problem);
+	fd = store_witness_create(&host->directory, host->config->data,
+				  config->source_is_file ? config->source : "", &host->cause);
+	if (fd < 0) {
+		dp_warn("node %u has no witness, so a later start may not notice an older copy of "
+			"%s. Let the node write %s",
+			host->node, host->config->data, host->cause.text);
+		return dp_host_begin(host, 0, problem);
+	}
 	host->witness = calloc(1, sizeof(*host->witness));
-	if (host->witness == NULL)
+	if (host->witness == NULL) {
+		(void)close(fd);
 		return dp_refuse(problem, QR_NO_MEMORY, "out of memory");
+	}
 	file = &host->witness->file;
-	store_witness_load(witnesses[host->node], &host->directory, &host->published->history,
-			   file);
+	store_witness_load(fd, &host->directory, &host->published->history, file);
 	error = file->is_behind ? forget_votes(host, problem) : QR_OK;
 	if (error == QR_OK)
 		error = dp_host_begin(host, file->incarnation, problem);
@@ -156,5 +167,7 @@ void dp_host_close_witness(struct dp_host *host)
 		}
 		advance(host);
 	}
+	if (host->witness != NULL)
+		(void)close(host->witness->file.fd);
 	free(host->witness);
 }

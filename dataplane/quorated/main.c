@@ -56,7 +56,6 @@ struct daemon {
 	const char *notify_socket;
 	int watchdog_ms; /* between signs of life; 0: nobody watches */
 	qr_ns sign_at_ns;
-	int witnesses[QR_NODE_MAX + 1];
 	int signals;
 	bool ready;
 };
@@ -260,7 +259,7 @@ static enum dp_exit serve(struct daemon *daemon)
 {
 	struct dp_process_options options = {.config = &daemon->config,
 					     .nodes = daemon->options.nodes,
-					     .witnesses = daemon->witnesses,
+					     .keeps_witness = true,
 					     .before_polling = confine,
 					     .context = daemon};
 	struct dp_problem problem = {""};
@@ -353,8 +352,6 @@ int main(int argc, char **argv)
 		return DP_EXIT_USAGE;
 	dp_witness_record(&daemon.config, daemon.options.nodes);
 	dp_sandbox_narrow_modes(&daemon.config, daemon.options.nodes);
-	dp_witness_open(&daemon.config, daemon.options.nodes, daemon.options.witness,
-			daemon.witnesses);
 	dp_notify_unblock_output();
 	/* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread yet */
 	daemon.notify_socket = getenv("NOTIFY_SOCKET");

@@ -14,7 +14,6 @@ enum option_key {
 	OPTION_CHECK,
 	OPTION_DIRECT_IO,
 	OPTION_DATA,
-	OPTION_WITNESS,
 	OPTION_LOST_DATA,
 	OPTION_NEW_CLUSTER,
 	OPTION_JOIN,
@@ -34,10 +33,6 @@ static const struct argp_option descriptions[] = {
 	{"set", OPTION_SET, "SECTION.KEY=VALUE", QR_OPTION_COLLECTS,
 	 "Override a setting, as storage.segment=32M or node.1.data=/srv/1; can be repeated", 0},
 	{"data", OPTION_DATA, "DIRECTORY", 0, "Data directory, with exactly one --node", 0},
-	{"witness", OPTION_WITNESS, "DIRECTORY", 0,
-	 "Where a node notes how far its data has come, to notice an older copy. Choose another "
-	 "disk than the data's; default: beside the configuration",
-	 0},
 	{"join", OPTION_JOIN, "HOST:PORT", 0,
 	 "Become a new node of the running cluster that has a node at this address, and start a "
 	 "control daemon beside it. The same command restarts it: see 'quorate node join --help'",
@@ -108,10 +103,6 @@ static void check_together(struct argp_state *state)
 	}
 	if (options->join != NULL && options->nodes != 0)
 		argp_error(state, "--join finds out which node this is: leave --node out");
-	if (options->join != NULL && options->witness != NULL)
-		argp_error(
-			state,
-			"--join keeps the witness beside the data directory: leave --witness out");
 	if (options->data != NULL && options->join == NULL && qr_nodes_count(options->nodes) != 1)
 		argp_error(state, "--data needs exactly one --node");
 	if (options->lost_data && qr_nodes_count(options->nodes) != 1)
@@ -157,9 +148,6 @@ static error_t parse_option(int key, char *argument, struct argp_state *state)
 		return 0;
 	case OPTION_DATA:
 		options->data = argument;
-		return 0;
-	case OPTION_WITNESS:
-		options->witness = argument;
 		return 0;
 	case OPTION_JOIN:
 		options->join = argument;

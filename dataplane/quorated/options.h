@@ -16,7 +16,6 @@ struct dp_options {
 	bool lost_data;
 	bool new_cluster;
 	const char *data;
-	const char *witness;   /* a directory; NULL: the default places */
 	const char *join;      /* NULL: it is in a configuration */
 	const char *host;      /* with `join`; NULL: it is found out */
 	const char *advertise; /* with `join`; NULL: none */

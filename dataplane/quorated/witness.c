@@ -21,9 +21,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -182,54 +180,5 @@ void dp_witness_record(const struct dp_config *config, qr_nodes nodes)
 				"notice that %s is not mounted",
 				witness.path, strerrordesc_np(errno), node->data);
 		}
-	}
-}
-
-/* ---- the witness of older copies ---- */
-
-/** A node that has joined keeps its configuration in its data directory. */
-static bool is_inside(const char *path, const char *directory)
-{
-	char inner[PATH_MAX];
-	char outer[PATH_MAX];
-
-	return realpath(path, inner) != NULL && realpath(directory, outer) != NULL &&
-	       strncmp(inner, outer, strlen(outer)) == 0 && inner[strlen(outer)] == '/';
-}
-
-static int open_witness(const char *prefix, char separator, qr_node node)
-{
-	char path[PATH_MAX + 1]; /* the kernel refuses a name that is cut off */
-	int fd;
-
-	(void)snprintf(path, sizeof(path), "%s%cwitness-%u", prefix, separator, node);
-	fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, PRIVATE_MODE);
-	if (fd >= 0)
-		(void)dp_file_sync_name(path);
-	return fd;
-}
-
-void dp_witness_open(const struct dp_config *config, qr_nodes nodes, const char *folder,
-		     int ret_fds[QR_NODE_MAX + 1])
-{
-	for (uint32_t i = 0; i < config->node_count; i++) {
-		const struct dp_node_config *node = &config->nodes[i];
-		int fd = -1;
-
-		if (!qr_nodes_has(nodes, node->node))
-			continue;
-		if (folder != NULL) {
-			fd = open_witness(folder, '/', node->node);
-		} else if (config->source_is_file && !is_inside(config->source, node->data)) {
-			fd = open_witness(config->source, '.', node->node);
-		}
-		if (fd < 0 && folder == NULL)
-			fd = open_witness(node->data, '.', node->node);
-		if (fd < 0) {
-			dp_warn("node %u has no witness (%s), so a later start may not notice an "
-				"older copy of %s: name a writable directory with --witness",
-				node->node, strerrordesc_np(errno), node->data);
-		}
-		ret_fds[node->node] = fd;
 	}
 }

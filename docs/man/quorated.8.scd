@@ -67,10 +67,6 @@ When it has recovered all logs, it prints a line for each node:
 	by itself. Meanwhile *quorate status* shows it as _non-voter_. A log that has no quorum without this node waits forever, and
 	*quorate status* reports that. Such a log has lost its majority: see *recover --survivors* in *quorate*(1).
 
-*--witness* _DIRECTORY_
-	Keep the node's witness in _DIRECTORY/witness-N_; see _FILES_. Choose a directory that is neither on the data disk nor in its snapshots.
-	The systemd unit names _/var/lib/quorate-witness_.
-
 *--direct-io=on*|*off*
 	_off_ writes through the page cache, for file systems without O_DIRECT. That is still durable, but slower, and every banner shows it.
 
@@ -228,9 +224,12 @@ _CONFIG.disk-N_
 	Names the file system of node N's data, if the node has no peers and the configuration is on another one. The node refuses to start with an empty
 	directory if that file system is not mounted there, or if _DATA-control/state_ exists.
 
-_CONFIG.witness-N_
-	The witness, unless *--witness* names its place. It records how far node N's data directory has come, so that the node does not vote with an older copy.
-	If the configuration is inside the data directory, or the node cannot write beside it, the file is _DATA.witness-N_. It belongs to the machine, and needs no backup.
+_/var/lib/quorate-witness/CLUSTER-ID.witness-N_, _CONFIG.witness-N_, _DATA.witness-N_
+	The witness. It records how far node N's data directory has come, so that neither the node nor a backup or recovery trusts an older copy.
+	It belongs to the machine, and needs no backup. Keep it off the data disk and its snapshots.
+
+	The node takes the first of these files that it can create. The package's folder serves data below _/var/lib/quorate_, a configuration below
+	_/etc/quorate_, and a node that was started with *--join*. Such a node never uses the second file, because its configuration is in its data directory.
 
 _RUN_DIR/admin-PREFIX.sock_
 	The administration socket (SOCK_SEQPACKET), for root and the user of the process. Each command and each answer is one packet.

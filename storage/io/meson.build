@@ -27,6 +27,7 @@ qr_store_io_sources = files(
   'starts.c',
   'threads.c',
   'witness.c',
+  'witness_place.c',
   'written.c',
 )
 uses = [qr_store_engine_dep, qr_store_journal_dep, uring_dep, threads_dep]

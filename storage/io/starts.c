@@ -56,16 +56,21 @@ static uint64_t stored_at(int fd, off_t at)
 	return (uint64_t)incarnation << 32 | qr_read_u32(&reader);
 }
 
-/** Also locks the file until it is closed, because two threads raise the mark. */
 static uint64_t stored(int fd)
 {
 	uint64_t highest = 0;
 
-	while (flock(fd, LOCK_EX) != 0 && errno == EINTR)
-		;
 	for (off_t copy = 0; copy < STARTS_COPIES; copy++)
 		highest = qr_later(highest, stored_at(fd, copy * STARTS_APART_BYTES));
 	return highest;
+}
+
+/** Two threads raise the mark. A reader needs no lock, because one copy is always whole. */
+static uint64_t lock_stored(int fd)
+{
+	while (flock(fd, LOCK_EX) != 0 && errno == EINTR)
+		;
+	return stored(fd);
 }
 
 static int store(int fd, uint64_t mark)
@@ -123,7 +128,7 @@ enum qr_error store_directory_begin(struct store_directory *directory, uint64_t 
 	}
 	if (fd < 0)
 		return told(ret_problem, "open", errno);
-	before = (uint32_t)(stored(fd) >> 32);
+	before = (uint32_t)(lock_stored(fd) >> 32);
 	directory->is_first = before == 0;
 	incarnation = next_after(before > above ? before : above, wall_s);
 	failed = incarnation == 0 ? 0 : store(fd, (uint64_t)incarnation << 32);
@@ -163,7 +168,7 @@ uint64_t store_directory_advance(const struct store_directory *directory)
 
 	if (fd < 0)
 		return 0;
-	mark = stored(fd);
+	mark = lock_stored(fd);
 	mark = mark != 0 && store(fd, mark + 1) == 0 ? mark + 1 : 0;
 	(void)close(fd);
 	return mark;

@@ -4,15 +4,18 @@
 import os
 import pathlib
 import shutil
+import subprocess
 import time
 
 import tap
 from cluster import Daemons, wait_for
 from directory import LONG_S, append, read, role_of, witness
-from recover import recover_together
+from recover import recover, recover_together
 from tap import check, equal
 
 ALARM = "runs on an older copy"
+OLDER = "is an OLDER COPY"
+INCOMPLETE = 3
 ELECTIONS_S = 2  # several election timeouts
 
 
@@ -210,6 +213,73 @@ def all_went_back():
     equal(read(nodes), ["one", "three"], "the log")
 
 
+def back_up(nodes, directory, status):
+  """Without the configuration, so only the directory can lead to the witness."""
+  done = subprocess.run([nodes.binary("quorate"), "backup", directory, "-o", f"{directory}.backup"], capture_output=True, text=True,
+                        check=False, timeout=LONG_S)
+  equal(done.returncode, status, f"the status after {done.stderr}")
+  return done.stderr
+
+
+def a_backup_of_a_sole_voter():
+  """the backup of a sole voter's older copy is incomplete, wherever the copy is, and also after a start on it"""
+  with tap.small_cluster(nodes=1, settings={"control": {"nodes": "1"}}) as nodes:
+    serve(nodes, "one")
+    copy(nodes, 1)
+    serve(nodes, "two")
+    back_up(nodes, nodes.data(1), 0)
+    check(OLDER in back_up(nodes, nodes.data(1) + ".old", INCOMPLETE), "the cause is named")
+    put_back(nodes, 1)
+    os.unlink(f"{nodes.data(1)}/witness-place")  # as in a copy from release 0.5.0
+    done = nodes.quorate("backup", nodes.data(1), "-o", f"{nodes.directory}/plain", check=False)
+    equal(done.returncode, INCOMPLETE, f"the status after {done.stderr}")
+    said = recover(nodes, 1, "--control-log", "--yes")
+    check(OLDER in said, said)
+    nodes.start()
+    wait_status(nodes, "quorate log continue")
+    nodes.stop()
+    back_up(nodes, nodes.data(1), INCOMPLETE)
+
+
+def a_copy_among_survivors():
+  """an older copy completes no quorum of survivors or of backups, before and after a start on it"""
+  with tap.small_cluster() as nodes:
+    serve(nodes, "one")
+    copy(nodes, 2)
+    acknowledge_without_node_3(nodes)
+    put_back(nodes, 2)
+    for when in ("before", "after"):
+      backups = [f"{nodes.directory}/{when}-{node}" for node in (2, 3)]
+      for node, backup in zip((2, 3), backups):
+        nodes.quorate("backup", nodes.data(node), "-o", backup, "--incomplete")
+      done = nodes.quorate("restore", "--check", *backups, check=False)
+      check(done.returncode != 0, f"{when} a start, the backups pass for complete: {done.stdout}")
+      for said in recover_together(nodes, dict.fromkeys((2, 3), ("--survivors", "2,3", "--dry-run"))):
+        check("acknowledged or not" in said, said)
+      nodes.start(2)
+      nodes.stop(2)
+
+
+def a_sole_voter_with_a_standby():
+  """the advice for a sole voter with a standby names the older copy, and ends the wait"""
+  with tap.small_cluster(nodes=2, settings={"log demo": {"replicas": "1", "standby": "2"}}) as nodes:
+    nodes.start()
+    append(nodes, "one")
+    nodes.stop()
+    copy(nodes, 1)
+    nodes.start()
+    append(nodes, "two")
+    nodes.stop()
+    put_back(nodes, 1)
+    nodes.start()
+    wait_status(nodes, "older copy of its directory; mount the right disk, or continue with the survivors")
+    nodes.stop()
+    recover_together(nodes, dict.fromkeys(nodes.nodes, ("--survivors", "1,2", "--yes")))
+    nodes.start()
+    append(nodes, "three")
+    equal(read(nodes), ["one", "three"], "the log")
+
+
 def the_whole_machine():
   """if the witness goes back too, status reports the loss when a node with the records returns"""
   with tap.small_cluster() as nodes:
@@ -227,4 +297,4 @@ def the_whole_machine():
 
 if __name__ == "__main__":
   tap.run([a_snapshot, the_old_disk, a_snapshot_before_a_crash, no_false_alarm, no_disk_was_mounted, a_sole_replica, a_later_log,
-           all_went_back, the_whole_machine])
+           all_went_back, a_backup_of_a_sole_voter, a_copy_among_survivors, a_sole_voter_with_a_standby, the_whole_machine])

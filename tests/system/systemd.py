@@ -209,7 +209,7 @@ def an_older_copy_is_noticed(machine):
     machine.run("sh", "-ec", f"""systemctl stop quorated@3; cp -a {DATA}/3 {DATA}/3.old
         systemctl start quorated@3; systemctl stop quorated@3; rm -r {DATA}/3; mv {DATA}/3.old {DATA}/3
         systemctl start quorated@3""")
-    equal(machine.run("stat", "--format", "%U %s", f"{DATA}-witness/witness-3"), "quorate 8192", "the rows of the disk and of its copy")
+    equal(machine.run("sh", "-c", f"stat --format '%U %s' {DATA}-witness/*.witness-3"), "quorate 8192", "the rows of the disk and of its copy")
     wait_for(lambda: machine.ask("quorate", "status").returncode == 0, 60, "a healthy cluster")
 
 

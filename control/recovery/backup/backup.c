@@ -338,7 +338,8 @@ static const char *const shortfalls[] = {
 				"repeat the backup while the node runs with a quorum, or stop and "
 				"back up all nodes",
 	[TOOL_SHORT_NO_MEMBER] = "the node is no member of this log: back up a member too",
-	[TOOL_SHORT_LOST] = "the node has lost entries of this log: back up another node",
+	[TOOL_SHORT_LOST] = "the node has lost entries of this log: back up another node, or "
+			    "save what is left with --majority-lost",
 	[TOOL_SHORT_BEHIND] = "other nodes have later records: back up one that is up to date",
 };
 

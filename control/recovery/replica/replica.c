@@ -62,6 +62,13 @@ enum qr_error tool_directory_open(const char *path, bool running,
 		return error;
 	if (ret_directory->directory.has_damaged_journal)
 		tool_complain("%s", ret_problem->text);
+	store_witness_inspect(&ret_directory->directory, path, secure_getenv("QUORATE_NAMES_FILE"),
+			      &ret_directory->witness);
+	if (ret_directory->witness.is_behind) {
+		tool_complain("%s is an OLDER COPY of node %u's directory, and may lack "
+			      "acknowledged records: use the right disk if you have it",
+			      path, ret_directory->identity.node);
+	}
 	tool_directory_list(ret_directory);
 	return QR_OK;
 }
@@ -227,6 +234,8 @@ enum qr_error tool_replica_slot(const struct tool_replica *replica, struct store
 		error = result;
 		unread++;
 	}
+	if (replica->is_behind)
+		(void)store_replay_note_loss(slots, STORE_LOSS_VOTES);
 	return unread == STORE_SLOTS ? error : store_slot_choose(slots, ret_slot);
 }
 
@@ -266,6 +275,7 @@ enum qr_error tool_replica_look(const struct tool_directory *directory, qr_group
 
 	*ret_replica = (struct tool_replica){
 		.folder = -1, .group = group, .replay = directory->directory.replay};
+	ret_replica->is_behind = store_witness_is_behind(&directory->witness, group);
 	store_group_name(name, group);
 	ret_replica->folder =
 		openat(directory->directory.fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

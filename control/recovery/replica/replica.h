@@ -9,7 +9,7 @@
 #include "control/recovery/replica/entries.h"
 #include "control/recovery/replica/reads.h"
 #include "storage/engine/recover.h"
-#include "storage/io/io.h"
+#include "storage/io/witness.h"
 
 #define TOOL_GROUPS_MAX QR_PARTITIONS_MAX
 
@@ -18,6 +18,7 @@ struct tool_directory {
 	const char *path;
 	struct store_directory directory;
 	struct store_identity identity;
+	struct store_witness witness;
 	uint32_t group_count;
 	qr_group groups[TOOL_GROUPS_MAX]; /* ascending */
 };
@@ -47,6 +48,7 @@ struct tool_replica {
 	size_t memory_bytes;
 	struct store_log *log;
 	struct store_slot slot;
+	bool is_behind; /* its witness; `slot` then shows lost hard state, as after a start */
 	bool ended;
 	uint32_t torn_blocks; /* behind the last entry: what a restart would cut */
 	uint64_t entries;

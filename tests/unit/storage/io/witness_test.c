@@ -1,9 +1,15 @@
 #include "storage/io/witness.h"
 
+#include "consensus/base/crc.h"
+#include "storage/format/put.h"
 #include "tests/unit/storage/io/files.h"
 #include "tests/unit/unit.h"
 
 #include <fcntl.h>
+#include <sched.h>
+#include <stdlib.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define WALL_S 1800000000u
@@ -152,6 +158,103 @@ static void a_damaged_row_is_ignored(void **state)
 	assert_true(is_behind());
 }
 
+/** Rows of noise, most with a valid checksum and this directory's cluster. The last may be short. */
+static void write_noise(unsigned *seed)
+{
+	size_t rows = (size_t)rand_r(seed) % 10;
+
+	assert_int_equal(ftruncate(fd, 0), 0);
+	for (size_t r = 0; r < rows; r++) {
+		uint8_t row[ROW_BYTES];
+
+		for (size_t at = 0; at < ROW_BYTES; at++)
+			row[at] = (uint8_t)rand_r(seed);
+		memcpy(row, "QRW1", 4);
+		row[15] &= 0x3f; /* leave incarnations for the next starts */
+		store_put_u64(row + 16, rand_r(seed) % 4 != 0 ? 77 : 78);
+		if (rand_r(seed) % 2 == 0) {
+			struct qr_writer writer = qr_writer_over(row + 24, 28);
+
+			qr_history_write(&writer, &history);
+		}
+		if (rand_r(seed) % 4 != 0)
+			store_put_u32(row + 4, qr_crc32c_around(row, ROW_BYTES, 4));
+		assert_int_equal(pwrite(fd, row, ROW_BYTES, (off_t)(r * ROW_BYTES)), ROW_BYTES);
+	}
+	if (rows != 0 && rand_r(seed) % 2 == 0)
+		assert_int_equal(
+			ftruncate(fd, (off_t)(rows * ROW_BYTES) - rand_r(seed) % ROW_BYTES), 0);
+}
+
+static void a_start_overcomes_any_file(void **state)
+{
+	unsigned alarms = 0;
+	struct starts first;
+
+	(void)state;
+	run(1);
+	first = take_copy();
+	for (unsigned round = 0; round < 100; round++) {
+		unsigned seed = round;
+		struct starts old;
+
+		write_noise(&seed);
+		put_back(&first);
+		alarms += is_behind();
+		run(2);
+		old = take_copy();
+		run(0);
+		assert_false(is_behind());
+		put_back(&old);
+		assert_true(is_behind());
+		assert_true(store_witness_is_behind(&witness, 2));
+	}
+	assert_in_range(alarms, 10, 90);
+}
+
+static void create(const char *name)
+{
+	(void)close(openat(directory.fd, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+}
+
+static void expect_prefix(const char *data, const char *config, const char *prefix)
+{
+	int created = store_witness_create(&directory, data, config, &problem);
+	int note = openat(directory.fd, "witness-place", O_RDONLY | O_CLOEXEC);
+	char noted[PATH_MAX] = "";
+
+	assert_true(created >= 0 && read(note, noted, sizeof(noted) - 1) > 0);
+	assert_string_equal(noted, prefix);
+	(void)close(created);
+	(void)close(note);
+}
+
+/** The package's folders are on an empty file system that only this process sees. */
+static void the_package_keeps_witnesses_off_the_data_disk(void **state)
+{
+	const char *packaged = "/var/lib/quorate-witness/000000000000004d";
+	struct stat status;
+
+	(void)state;
+	if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0 ||
+	    mount("none", "/var/lib", "tmpfs", 0, NULL) != 0)
+		skip();
+	assert_int_equal(mkdir("/var/lib/quorate", 0700) | mkdir("/var/lib/quorate/1", 0700) |
+				 mkdir("/var/lib/other", 0700),
+			 0);
+	create("/var/lib/other/joined.ini");
+	expect_prefix("/var/lib/other/", "/var/lib/other/joined.ini", "/var/lib/other");
+	assert_int_equal(mkdir("/var/lib/quorate-witness", 0700) |
+				 chown("/var/lib/quorate-witness", 7, 7),
+			 0);
+	expect_prefix("/var/lib/other", "/var/lib/other/joined.ini", packaged);
+	expect_prefix("/var/lib/quorate/1", "", packaged);
+	expect_prefix("/var/lib/other", "/etc/quorate/quorate.ini", packaged);
+	expect_prefix("/var/lib/other", "/var/lib/own.ini", "/var/lib/own.ini");
+	assert_int_equal(stat("/var/lib/quorate-witness/000000000000004d.witness-1", &status), 0);
+	assert_int_equal(status.st_uid, 7);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -162,6 +265,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(directories_without_votes_replace_no_row, set_up,
 						tear_down),
 		cmocka_unit_test_setup_teardown(a_damaged_row_is_ignored, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_start_overcomes_any_file, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(the_package_keeps_witnesses_off_the_data_disk,
+						set_up, tear_down),
 	};
 
 	return cmocka_run_group_tests_name("storage/io/witness", tests, NULL, NULL);
