@@ -359,7 +359,9 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 
 	if (awaited == 0)
 		return false;
-	awaited &= ~ctl_cluster_answering(cluster);
+	awaited &= partition->replicas | ~ctl_cluster_answering(cluster);
+	CTL_FOR_REPLICAS (replica, cluster, partition->group)
+		awaited &= ~qr_nodes_of(replica->node);
 	if (awaited == 0) {
 		ctl_findings_add(findings,
 				 "%s/%u is new: its nodes are finding each other; try again",
