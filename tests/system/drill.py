@@ -46,7 +46,7 @@ def set_up(operator):
   operator.site.save()
   operator.site.start(operator.site.members())
   if operator.chance(0.4):
-    moves.enable_archive(operator)
+    operator.enable_archive()
   moves.create(operator)
 
 

@@ -3,11 +3,12 @@
 import contextlib
 import copy
 import os
+import re
 import shutil
 import subprocess
 
 import drill_moves as moves
-from drill_model import named_time_s, require
+from drill_model import named_time_s, names_offset, require
 from drill_operator import Operator
 from drill_site import Site
 
@@ -42,6 +43,7 @@ def start_in_any_order(operator, nodes):
 
 def change_logs(operator):
   for move in operator.random.choices(moves.CHANGES, k=operator.random.randint(1, 2)):
+    operator.finish_deletions()
     move(operator)
 
 
@@ -92,7 +94,7 @@ def recover_from(operator, source):
   site.stop(site.members(), is_crash=True)
   for node in set(site.members()) | {int(name[5:]) for name in source.file if name.startswith("node ")}:
     if f"node {node}" not in source.file or operator.chance(0.5):
-      site.erase(node)
+      operator.lose_disk(node)
   site.file = copy.deepcopy(source.file)
   site.save()
   rehearsal = require_done(rehearse(operator, site.members()[:1], *source.words))
@@ -183,16 +185,14 @@ def interrupt_survivor(operator, survivors, words):
     site.stop(survivors[-1:], is_crash=True)
 
 
-def continue_with(operator, survivors, rehearsal):
-  """Recover and start the survivors. Returns the command's words."""
+def recover_survivors(operator, survivors, rehearsal):
+  """Returns the command's words."""
   words = ("--survivors", ",".join(map(str, survivors)), *rehearsal.options)
   operator.model.accept_named_losses(rehearsal.warning, survivors)
   operator.model.deleted.clear()
   if operator.chance(0.4):
     interrupt_survivor(operator, survivors, words)
   require_done(operator.insist_together(on_each(survivors, *words, "--yes"), ()))
-  operator.site.start(survivors)
-  operator.wait_daemons()
   return words
 
 
@@ -206,21 +206,44 @@ def name_old_machine(operator, survivors, node):
   operator.check_records()
   site.stop(survivors)
   if (rehearsal := rehearse_survivors(operator, more := sorted([*survivors, node]))).is_done:
-    words = continue_with(operator, more, rehearsal)
+    words, survivors = recover_survivors(operator, more, rehearsal), more
   site.start(survivors)
+  operator.wait_daemons()
   return words
 
 
-def bring_back(operator, nodes, words):
-  """At most one machine keeps its old data, because two could form a majority of the old cluster."""
-  for node in nodes:
+def start_survivors_first(operator, survivors, lost, words):
+  """The lost machines return later. Those with their old data must acknowledge nothing, even as a majority."""
+  site = operator.site
+  site.start(survivors)
+  operator.wait_daemons()
+  moves.append(operator)
+  if operator.chance(0.4) and (more_words := name_old_machine(operator, survivors, lost[0])):
+    words, lost = more_words, lost[1:]
+  operator.check_records()
+  ways = operator.random.choice((["old data"], ["old data", "command", "new disk"]))
+  for node in lost:
     operator.model.forget_holder(node)
-    way = operator.random.choice(("command", "new disk", "old data" if node == nodes[-1] else "command"))
-    if way == "command":
+    if (way := operator.random.choice(ways)) == "command":
       require_done(operator.insist_together(on_each([node], *words)))
     elif way == "new disk":
-      operator.site.erase(node)
-  operator.site.start(nodes)
+      operator.lose_disk(node)
+  site.start(lost)
+  operator.append_briefly()
+  operator.wait_healthy()
+
+
+def start_lost_machines_first(operator, survivors, lost):
+  """They cannot know of the recovery, so a majority of them serves. The way back must name each record that they have acknowledged."""
+  site, offsets, operator.comparisons = operator.site, {}, ""
+  site.start(lost)
+  for name in operator.model.logs:
+    if (answer := site.run("append", f"{name}/0", "--retry", 2, "--timeout", 2, lines=["stray"])).code == 0:
+      offsets[name] = int(re.search(r"offsets (\d+)", answer.text)[1])
+  site.start(survivors)
+  operator.wait_healthy()
+  unnamed = {name: offset for name, offset in offsets.items() if not names_offset(operator.comparisons, name, offset)}
+  require(not unnamed, 1, f"the old machines were emptied, and no command named their acknowledged records {unnamed}")
 
 
 def lose_majority(operator):
@@ -240,19 +263,27 @@ def lose_majority(operator):
         operator.append(name, 0, 1)
     moves.append(operator)
   operator.crash_after_append()
-  words = continue_with(operator, survivors, require_done(rehearse_survivors(operator, survivors)))
-  moves.append(operator)
-  if operator.chance(0.4) and (more_words := name_old_machine(operator, survivors, lost[0])):
-    words, lost = more_words, lost[1:]
-  operator.check_records()
-  bring_back(operator, lost, words)
-  operator.wait_healthy()
+  words = recover_survivors(operator, survivors, require_done(rehearse_survivors(operator, survivors)))
+  if operator.chance(0.3):
+    start_lost_machines_first(operator, survivors, lost)
+  else:
+    start_survivors_first(operator, survivors, lost, words)
   if operator.has_archive:
-    moves.enable_archive(operator)
+    operator.enable_archive()
   moves.rebalance(operator)
 
 
 # ---- the control log is lost ----
+
+def start_without_control_log(operator):
+  """The operator has not noticed the loss. The other logs must serve, and the status must name the recovery."""
+  site = operator.site
+  site.start(site.members())
+  site.wait(lambda: "quorate recover --control-log" in str(site.status()["problems"]), "the status names the lost control log")
+  moves.append(operator)
+  operator.check_records()
+  site.stop(site.members())
+
 
 def lose_control_log(operator):
   """lose the control log, and recover it from a backup or without one"""
@@ -262,10 +293,12 @@ def lose_control_log(operator):
       moves.back_up(operator)
     moves.alter(operator)
     change_logs(operator)
-    files = operator.backups[-1].words[:1]
+    files = operator.backups[-1].words
   site.stop(site.members(), is_crash=operator.chance(0.3))
   for node in site.members():
     site.erase(node, "group-00000000")
+  if operator.chance(0.4):
+    start_without_control_log(operator)
   rehearsal = rehearse(operator, site.members(), "--control-log", *files)
   if not rehearsal.is_done and "name present nodes in [control] nodes" in rehearsal.warning:
     site.file["control"]["nodes"] = ",".join(map(str, site.members()[:3]))
@@ -278,7 +311,7 @@ def lose_control_log(operator):
   operator.model.deleted.clear()
   if operator.has_archive:
     operator.wait_daemons()
-    moves.enable_archive(operator)
+    operator.enable_archive()
 
 
 DISASTERS = (recover_backup, recover_backup, recover_cold_backups, recover_archive, recover_archive, trial, lose_majority, lose_majority, lose_majority,

@@ -134,3 +134,9 @@ def named_time_s(warning):
   """The time after which a restore says that it loses everything, or None."""
   found = re.search(r"what was written after .*?(\d{4}-\d\d-\d\dT[\d:]{8})(\.\d+)?Z", warning)
   return found and datetime.datetime.fromisoformat(f"{found[1]}+00:00").timestamp() + float(found[2] or 0)
+
+
+def names_offset(comparisons, name, offset):
+  """True if `recover` on an old machine has said that the cluster lacks this record of the log's first partition, or may lack it."""
+  ranges = re.findall(rf"^{re.escape(name)}/0: (?:THE CLUSTER LACKS|NOT COMPARED:) offsets (\d+) to (\d+)", comparisons, re.M)
+  return any(int(first) <= offset <= int(last) for first, last in ranges)

@@ -24,13 +24,14 @@ def new_log(operator, name, **fields):
   return Log(f"{name}#{next(operator.numbers)}", **fields)
 
 
-def add_section(operator):
-  """add a log to the file"""
+def add_section(operator, founder=None):
+  """Add a log to the file, and return its name. With a founder, the section names no other node."""
   sections = [name for name in operator.site.file if name.startswith("log ")]
-  name, members = f"file{len(sections)}", operator.site.members()
+  name, members = f"file{len(sections)}", [founder] if founder else operator.site.members()
   operator.model.logs[name] = log = new_log(operator, name, retention_bytes=operator.random.choice(RETENTIONS), is_configured=True)
   standby = {"standby": ",".join(map(str, members[3:]))} if members[3:] else {}
   operator.site.file[f"log {name}"] = {"replicas": ",".join(map(str, members[:3])), **standby, "retention_bytes": log.retention_bytes}
+  return name
 
 
 # ---- logs ----
@@ -202,23 +203,13 @@ def back_up(operator):
   operator.backups.append(operator.source(*files))
 
 
-def enable_archive(operator):
-  archive = operator.site.archive
-  operator.achieve("archive", "enable", archive.url, "--archive-key", archive.key_file, "--interval", "1s", confirmations=("--new-timeline",))
-  operator.has_archive = True
-
-
 def mark(operator):
   """note a time that the archive can restore"""
   if not operator.has_archive:
     return False
   archive = operator.site.archive
-
-  def wait_restorable(moment_s):
-    return operator.site.wait(lambda: (status := archive.status()).get("newest_ms", 0) > moment_s * 1000 and status, "the archive reaches the present")
-
-  wait_restorable(0)
-  timeline = wait_restorable(moment_s := time.time())["timeline"]
+  operator.wait_archived(0)
+  timeline = operator.wait_archived(moment_s := time.time())["timeline"]
   operator.marks.append(operator.source("--archive", archive.url, "--archive-key", archive.key_file, "--at", f"@{moment_s:.6f}", "--timeline", timeline))
 
 
@@ -252,9 +243,9 @@ def edit_file(operator):
 
 
 def spoil_file(operator):
-  """Swap the two sections of logs, or replace one with an unrelated log."""
+  """Swap the last two sections of logs, or replace one with an unrelated log."""
   sections = list(operator.site.file.items())
-  first, second = [at for at, (name, _) in enumerate(sections) if name.startswith("log ")]
+  first, second = [at for at, (name, _) in enumerate(sections) if name.startswith("log ")][-2:]
   if operator.chance(0.5):
     sections[first], sections[second] = sections[second], sections[first]
   else:
@@ -314,6 +305,55 @@ def replace_disk(operator):
   operator.site.start([node])
 
 
+def use_older_copy(operator):
+  """start a node on a snapshot or on its old disk, at first only with a peer that lags"""
+  site, members = operator.site, operator.site.members()
+  if len(members) > 1 and not can_spare_a_node(operator):
+    return False
+  node, *lagging = operator.random.sample(members, min(2, len(members)))
+  site.stop([node], is_crash=operator.chance(0.3))
+  put_back = site.copy_disk(node)
+  if is_replaced := lagging and operator.chance(0.5):
+    site.erase(node)
+  site.start([node])
+  operator.check()
+  if lagging:
+    operator.random.choice(CHANGES)(operator)
+    site.stop(lagging, is_crash=True)
+  append(operator)
+  site.stop(members, is_crash=not is_replaced and operator.chance(0.5))  # The witness may miss a new disk's first votes of the two seconds before a crash.
+  put_back()
+  operator.model.forget_holder(node)
+  site.start([node, *lagging])
+  operator.append_briefly()
+  site.start(members)
+  if operator.has_archive and not lagging:  # The archive may have the abandoned records, which only its next round shows.
+    operator.check()
+    operator.wait_archived(time.time())
+
+
+def replace_founder(operator):
+  """add a section, move its log away, and give its founder a new disk, perhaps while the log's node is down"""
+  site, members = operator.site, operator.site.members()
+  if not can_spare_a_node(operator):
+    return False
+  founder, holder = operator.random.sample(members, 2)
+  name = add_section(operator, founder)
+  site.save()
+  site.stop(members)
+  site.start(members)
+  operator.check()
+  operator.achieve("member", "replace", name, founder, holder, "--kept-up", "0.1")
+  operator.append(name, 0, 3)
+  site.stop(operator.random.choice(([founder], [founder, holder], members)), is_crash=True)
+  operator.lose_disk(founder)
+  site.start([node for node in members if node != holder])
+  operator.append_briefly()
+  site.start(members)
+  operator.check()
+  rebalance(operator)
+
+
 def fill_disk(operator):
   """append while another program has filled a disk"""
   node, name = pick(operator, operator.site.members()), pick(operator, operator.model.logs)
@@ -350,7 +390,7 @@ def join(operator):
   site, node = operator.site, operator.last_node + 1
   if node > NODES_MAX or len(site.members()) != 3 or node != max(site.members()) + 1:
     return False
-  site.add_disk(node)
+  site.add_machine(node)
   invitation = operator.achieve("node", "invite").answers[0].out.split()
   words = (*invitation[1:], "--host", site.nodes.host(node), "--data", site.nodes.data(node), "--set", f"dataplane.run_dir={site.path('run')}")
   if operator.chance(0.3):
@@ -434,4 +474,4 @@ def upgrade(operator):
 
 CHANGES = (append, create, create, alter, alter, alter, grow, trim, delete, delete)
 EVERYDAY = (*CHANGES, back_up, mark, restore_log, restore_log, restore_log, restore_copy, edit_file, edit_file, mistake_in_file, miss_changes, miss_changes,
-            replace_disk, fill_disk, damage_journal, join, retire, retire)
+            replace_disk, use_older_copy, use_older_copy, replace_founder, fill_disk, damage_journal, join, retire, retire)

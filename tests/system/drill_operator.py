@@ -13,7 +13,9 @@ from drill_model import Model, Record, Violation, member_replicas, require
 CONFIRMATIONS = ("--incomplete", "--yes")
 ADVISED_COMMANDS = re.compile(r"'quorate ((?:log (?:continue|delete|create)|cluster rebalance|node resume|operation cancel)[^']*)'")
 RECORD_BYTES = 2000
+BRIEF_S = 0.7  # longer than an election's timeout
 ADVICE_AFTER_S = 1  # A problem that ends by itself before this gets no treatment.
+TREATMENTS_MAX = 12  # enough for one on each partition
 
 
 class Outcome(NamedTuple):
@@ -37,6 +39,7 @@ class Operator:
     self.random = None  # Each step gets its own generator, so that timing changes few of the later choices.
     self.numbers = itertools.count(1)
     self.backups, self.marks = [], []
+    self.comparisons = ""  # what the dry runs on old machines have printed
     self.has_archive = self.is_previous_release = False
     self.last_node = max(site.members())
 
@@ -117,39 +120,73 @@ class Operator:
     return answer, {value: (int(partition), int(offset.split(":")[-1])) for partition, offset, value in rows}
 
   def lose_disk(self, node):
+    """The disk fails, alone or with its machine."""
     self.site.erase(node)
+    if self.chance(0.5):
+      self.site.erase_system_disk(node)
     self.model.forget_holder(node)
+
+  def append_briefly(self):
+    """Try each log of a cluster that may rightly wait. Whatever it acknowledges is owed."""
+    for name in self.model.logs:
+      self.append(name, 0, 1, timeout_s=BRIEF_S)
+
+  def enable_archive(self, *options):
+    archive = self.site.archive
+    self.achieve("archive", "enable", archive.url, "--archive-key", archive.key_file, "--interval", "1s", *options, confirmations=("--new-timeline",))
+    self.has_archive = True
 
   # ---- advice ----
 
   def follow(self, problem):
-    """Do what a finding of `quorate status` says."""
+    """Do what a finding of `quorate status` says. Returns False if that is only to wait."""
     site = self.site
-    if found := re.search(r"node (\d+) belongs to ANOTHER HISTORY", problem):
-      site.stop([int(found[1])])
-      self.lose_disk(int(found[1]))
-      site.start([int(found[1])])
+    if found := re.search(r"node (\d+) belongs to ANOTHER HISTORY.*quorate (recover --survivors [\d,]*\d)", problem):
+      site.stop([node := int(found[1])])
+      self.comparisons += site.run(*found[2].split(), "--node", node, "--dry-run").out
+      self.achieve(*found[2].split(), "--node", node)
+      self.model.forget_holder(node)
+      site.start([node])
+    elif "repeat 'quorate archive enable' with --new-timeline" in problem:
+      self.enable_archive("--new-timeline")
+      self.model.deleted.clear()  # `log restore` reads only the present timeline.
     elif found := ADVISED_COMMANDS.search(problem):
       words = found[1].split()
       if words[:2] == ["log", "continue"]:
         self.model.accept_abandoned_ends(site.run(*words, "--dry-run").out)
       self.insist(*words)
+    else:
+      return False
+    return True
 
   def wait_healthy(self):
-    """Follow the advice of `quorate status` until it is content, and return that status."""
-    first_seen_s, statuses = {}, []
+    """Follow the advice of `quorate status` until it is content, and return that status. The wait begins anew after each treatment."""
+    first_seen_s, status = {}, {}
 
-    def healthy_status():
-      statuses.append(status := self.site.status())
+    def is_healthy_or_treated():
+      status.update(self.site.status())
       for problem in status["problems"]:
         if time.monotonic() - first_seen_s.setdefault(problem, time.monotonic()) > ADVICE_AFTER_S:
           first_seen_s[problem] = float("inf")
           self.site.say(f"status: {problem}")
-          self.follow(problem)
-          break
-      return status["healthy"] and status
+          if self.follow(problem):
+            return True
+      return status["healthy"]
 
-    return self.site.wait(healthy_status, lambda: f"a healthy cluster: {statuses[-1]['problems']}")
+    for _ in range(TREATMENTS_MAX):
+      self.site.wait(is_healthy_or_treated, lambda: f"a healthy cluster: {status['problems']}")
+      if status["healthy"]:
+        return status
+    raise Violation(4, f"the advice does not end: {status['problems']}")
+
+  def wait_archived(self, moment_s):
+    """Wait until the archive can restore a later time, and return its status."""
+    def archived_status():
+      if (status := self.site.archive.status()).get("problems"):
+        self.wait_healthy()
+      return status.get("newest_ms", 0) > moment_s * 1000 and status
+
+    return self.site.wait(archived_status, "the archive reaches the present")
 
   # ---- checks ----
 
@@ -188,10 +225,17 @@ class Operator:
     except Violation:
       raise Violation(2, f"the cluster has the logs {sorted(strangers)}, which were deleted, or not yet created at the restored time") from None
 
+  def finish_deletions(self):
+    """A refused deletion leaves its log closed until the operator follows the status."""
+    if any(log.may_be_gone for log in self.model.logs.values()):
+      self.check()
+
   def check_records(self):
     """Judge the records of a cluster that cannot be healthy yet, because machines are missing."""
     for name, log in self.model.logs.items():
       answer, read = self.read(name)
+      if answer.code and log.may_be_gone:
+        continue
       require(answer.code == 0, 1, f"log '{name}' cannot be read: {answer.text[-400:]}")
       log.expire(time.time())
       log.judge(name, read)
@@ -224,4 +268,5 @@ class Operator:
       commits = [{replica["commit"] for replica in member_replicas(group)} for group in status["groups"]]
       return status["healthy"] and all(len(each) == 1 for each in commits) and status
 
+    self.finish_deletions()
     self.model.note_holders(self.site.wait(caught_up_status, "all replicas catch up"))

@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import os
+import pathlib
 import shlex
 import shutil
 import subprocess
@@ -49,7 +50,7 @@ class Site(contextlib.ExitStack):
     parser.read(self.nodes.config)
     self.file = {name: dict(parser[name]) for name in parser.sections()}
     for node in self.members():
-      self.add_disk(node)
+      self.add_machine(node)
 
   def _release_disks(self):
     self.nodes.close_processes()
@@ -76,9 +77,14 @@ class Site(contextlib.ExitStack):
 
   # ---- disks ----
 
-  def add_disk(self, node):
-    """Without the right to mount, a machine gets a plain directory."""
-    if node not in self.disks and os.environ.get(tap.PRIVATE) and not smalldisk.unavailable():
+  def _witness(self, node):
+    return pathlib.Path(f"{self.nodes.config}.witness-{node}")
+
+  def add_machine(self, node):
+    """As with the package, a machine has one witness, whichever file its node reads. Without the right to mount, its disk is a plain directory."""
+    self._witness(node).touch()
+    os.link(self._witness(node), f"{self.nodes.data(node)}.witness-{node}")
+    if os.environ.get(tap.PRIVATE) and not smalldisk.unavailable():
       self.disks[node] = smalldisk.SmallDisk(self.path(f"disk-{node}"), self.nodes.data(node), DISK_BYTES)
 
   def erase(self, node, pattern=""):
@@ -91,6 +97,25 @@ class Site(contextlib.ExitStack):
         (shutil.rmtree if entry.is_dir() else os.unlink)(entry.path)
     if not pattern:
       self.nodes.configs.pop(node, None)
+
+  def erase_system_disk(self, node):
+    """Another machine takes the node's addresses, so nothing outside the data disk remembers the node."""
+    self.say(f"node {node} gets a new machine")
+    self._witness(node).write_bytes(b"")
+    pathlib.Path(f"{self.nodes.config}.disk-{node}").unlink(missing_ok=True)
+
+  def copy_disk(self, node):
+    """Copy a stopped machine's data disk, which holds the daemon's directory too. Returns a function that puts the copy back."""
+    self.say(f"the disk of node {node} is copied")
+    data, folder = self.nodes.data(node), tempfile.mkdtemp(dir=self.nodes.directory)
+    subprocess.run(["cp", "-a", data, f"{data}-control", folder], check=True)
+
+    def put_back():
+      self.erase(node)
+      self.say(f"node {node} gets the older copy")
+      subprocess.run(["cp", "-a", *(entry.path for entry in os.scandir(folder)), self.nodes.directory], check=True)
+
+    return put_back
 
   # ---- servers ----
 

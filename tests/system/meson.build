@@ -327,8 +327,8 @@ foreach name, fields : cluster_tests
   }}
 endforeach
 
-# Three seeds of the drill: a lost majority, an older control log, and backups of crashed nodes.
-system_tests += {'drill_short': system_tests['drill'] + {'args': ['--seeds', '16,90,142'], 'long': false, 'gate': true, 'timeout': 420}}
+# Three seeds of the drill: an older control log, backups of crashed nodes, and an older copy before a lost majority.
+system_tests += {'drill_short': system_tests['drill'] + {'args': ['--seeds', '28,109,242'], 'long': false, 'gate': true, 'timeout': 420}}
 
 # One test for each driver of languages.py.
 language_tests = {
