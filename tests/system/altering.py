@@ -4,6 +4,7 @@
 Nodes 1 and 2 have the logs, and node 3 has the control log.
 """
 
+import concurrent.futures
 import contextlib
 import os
 import pathlib
@@ -115,6 +116,31 @@ def an_older_control_log_lowers_nothing():
     check(b'"v":8' not in nodes.quorate("read", "_control", "--from", "start").stdout, "a record has version 8")
 
 
+def a_lowering_that_a_daemon_missed():
+  """Before the upgrade is confirmed, a returning daemon lowers a retention only if a voter has it, and else the command fails"""
+  with cluster(False) as (nodes, daemons), concurrent.futures.ThreadPoolExecutor() as pool:
+    nodes.quorate("log", "create", "alone", "--nodes", "2")
+    for name in ("orders", "alone"):
+      equal(alter(daemons, name, retention_bytes=HIGH), "done", "raising it")
+    daemons.stop(2)
+    shared, alone = (pool.submit(alter, daemons, name, retention_bytes=LOW) for name in ("orders", "alone"))
+    wait_for(lambda: [retention_at(nodes, 1, name) for name in ("orders", "alone")] == [LOW] * 2, PATIENCE_S, "node 1 has both")
+    daemons.start(2)
+    equal(alone.result(), "not-in-force", "the change that no voter had")
+    shared.result()
+    wait_for(lambda: retention_at(nodes, 2, "orders") == LOW, PATIENCE_S, "node 2 has the change that node 1 had")
+    equal(alter(daemons, "alone", retention_bytes=LOW), "done", "the repeated change")
+    equal(retention_at(nodes, 2, "alone"), LOW, "the retention of node 2")
+
+
+def a_deletion_names_its_log():
+  """The record of a deletion names the log's group, so that it spares a new log of that name"""
+  with cluster(True) as (nodes, _):
+    nodes.quorate("log", "delete", "orders", "--yes")
+    records = nodes.quorate("read", "_control", "--from", "start").stdout.splitlines()
+    equal([b'"group":' in record for record in records if b'"log.delete"' in record], [True], "which deletions name a group")
+
+
 def a_wait_is_named():
   """The status names a daemon that waits for logs which its node cannot fetch, and its advice ends the wait"""
   with cluster(True) as (nodes, daemons):
@@ -135,4 +161,5 @@ def a_wait_is_named():
 
 
 if __name__ == "__main__":
-  tap.run([a_stale_retention_gets_no_revision, a_change_says_when_it_is_not_in_force, an_older_control_log_lowers_nothing, a_wait_is_named])
+  tap.run([a_stale_retention_gets_no_revision, a_change_says_when_it_is_not_in_force, an_older_control_log_lowers_nothing,
+           a_lowering_that_a_daemon_missed, a_deletion_names_its_log, a_wait_is_named])

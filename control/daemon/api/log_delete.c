@@ -37,7 +37,7 @@ struct deletion {
 	char *leaderless;   /* the first leaderless partition of another log, or NULL */
 };
 
-/* These two tell a deletion that waits from one that is refused. */
+/* A recorded deletion is no longer refused, so its problem has another code and text. */
 static const char *code_of(const struct deletion *deletion, const char *refusal)
 {
 	return deletion->is_recorded ? "being-deleted" : refusal;
@@ -432,8 +432,8 @@ static uint32_t count_listed(const struct ctl_http_call *call, const struct dele
 }
 
 /*
- * The log was deleted while this request waited, perhaps by the same request at another daemon. The
- * record names no groups, so any other request would now delete a new log of that name.
+ * The log was deleted while this request waited, perhaps by the same request at another daemon. Any
+ * other request must fail, because a new log may have the name by now.
  */
 static bool was_overtaken_by_itself(const struct ctl_http_call *call, struct deletion *deletion)
 {
@@ -497,7 +497,7 @@ static bool check_and_close(const struct ctl_http_call *call, struct deletion *d
 }
 
 /* Whether the name may be freed now. False: in the answer. */
-static bool close_partitions(const struct ctl_http_call *call, const json_t *args,
+static bool close_partitions(const struct ctl_http_call *call, json_t *args,
 			     struct deletion *deletion)
 {
 	bool force = ctl_http_flag(call->request, "force");
@@ -523,6 +523,8 @@ static bool close_partitions(const struct ctl_http_call *call, const json_t *arg
 		refuse_open(call, deletion);
 		return false;
 	}
+	if (deletion->is_recorded) /* The controller may free the name first, for a new log. */
+		ctl_json_set(args, "group", ctl_json_whole(deletion->partitions[0].group));
 	return true;
 }
 

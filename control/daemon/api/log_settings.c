@@ -72,16 +72,46 @@ bool ctl_api_may_revise(const struct ctl_http_call *call)
 				ctl_units_nodes(spread.newer | spread.silent).text);
 }
 
+/* Tells a command's change of the settings from a daemon's read-back. */
+struct stamp {
+	uint64_t commanded;
+	uint32_t sum; /* 0 if the state lacks the log */
+};
+
+static struct stamp read_stamp(const struct ctl_http_call *call)
+{
+	const struct ctl_state_log *log =
+		ctl_state_find_log(ctl_ledger_lock(call->daemon->ledger), call->request->parts[0]);
+	struct stamp stamp = {0};
+
+	if (log != NULL)
+		stamp = (struct stamp){log->commanded, qr_settings_sum(&log->settings)};
+	ctl_ledger_unlock(call->daemon->ledger);
+	return stamp;
+}
+
 bool ctl_api_await_settings(const struct ctl_http_call *call)
 {
-	qr_nodes lacking = changes_settings(call) ? await(call, is_in_force).lacking : 0;
+	struct stamp before;
+	struct stamp after;
+	qr_nodes lacking;
 
+	if (!changes_settings(call))
+		return true;
+	before = read_stamp(call);
+	lacking = await(call, is_in_force).lacking;
+	after = read_stamp(call);
+	if (after.sum != 0 && after.sum != before.sum && after.commanded == before.commanded) {
+		return ctl_http_problem(
+			call->answer, 409, "not-in-force", "repeat the request",
+			"the change of log '%s' is NOT IN FORCE: a daemon has "
+			"replaced it by its node's settings, which may have been newer",
+			call->request->parts[0]);
+	}
 	return lacking == 0 ||
-	       ctl_http_problem(
-		       call->answer, 409, "not-in-force",
-		       "start the node and its control daemon, which completes the change; "
-		       "repeat the request to check that",
-		       "the change of log '%s' is recorded, but NOT IN FORCE yet: node %s "
-		       "lacks it, and may still delete records by the old settings",
-		       call->request->parts[0], ctl_units_nodes(lacking).text);
+	       ctl_http_problem(call->answer, 409, "not-in-force",
+				"start the node and its control daemon, and repeat the request",
+				"the change of log '%s' is recorded, but NOT IN FORCE yet: node %s "
+				"lacks it, and may still delete records by the old settings",
+				call->request->parts[0], ctl_units_nodes(lacking).text);
 }

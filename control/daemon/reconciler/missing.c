@@ -8,6 +8,7 @@
 #include "control/daemon/reconciler/missing.h"
 
 #include "consensus/base/assert.h"
+#include "control/daemon/reconciler/spread.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 
@@ -16,7 +17,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define RECORDS_MAX 1024 /* of adoptions in one result, which bounds its memory */
+/* A result holds one batch of adoptions, to save memory. Each batch costs another search. */
+#define BATCH_MIN 1024
+#define BATCHES_MAX 8
 #define ADOPTED_MAX 1024 /* partitions of one record, which has at most 64 KiB */
 
 struct search {
@@ -85,9 +88,19 @@ static void find_newer_settings(const struct search *search, const struct ctl_st
 }
 
 /*
- * Before revisions, the state is known to be newer only if it has a command that came after the
- * node's layout. Otherwise the control log may be an older one, and must not make the node keep less.
+ * True if the log's last command is newer than the node's settings. The layout's version is no proof
+ * alone, because a node that refuses one log takes the settings of others, and gets no version. So
+ * this daemon must have seen the command arrive, or a voter must have its settings: any later
+ * command that succeeded has reached all voters (spread.c).
  */
+static bool has_newer_command(const struct ctl_node_layout *node, const struct ctl_state_log *log)
+{
+	return log->commanded > ctl_diff_layout_offset(node->layout) &&
+	       ((node->compared != 0 && log->commanded > node->compared) ||
+		ctl_spread_find(node->cluster, log).current != 0);
+}
+
+/* Before revisions, an older control log looks like a new one, and must not make a node keep less. */
 static void find_commanded_settings(const struct search *search, const struct ctl_state_log *log)
 {
 	const struct store_roster_log ours = ctl_diff_row(log, 0);
@@ -95,9 +108,10 @@ static void find_commanded_settings(const struct search *search, const struct ct
 	struct qr_log_settings settings;
 	json_t *args;
 
-	if (listed == NULL || strcmp(listed->log.name, log->name) != 0)
+	if (listed == NULL || strcmp(listed->log.name, log->name) != 0 ||
+	    !differ(&listed->log.settings, &ours.settings))
 		return;
-	settings = log->commanded > ctl_diff_layout_offset(search->node->layout)
+	settings = has_newer_command(search->node, log)
 			   ? qr_settings_resolve(ours.settings, &listed->log.settings)
 			   : qr_settings_keep_more(listed->log.settings, ours.settings);
 	if (!differ(&settings, &ours.settings))
@@ -301,7 +315,8 @@ static void find_unknown(struct search *search)
 	const struct ctl_listing *listing = search->node->listing;
 	const struct store_roster_log **rows =
 		ctl_heap_take(listing->count + 1, sizeof(const struct store_roster_log *));
-	size_t most = json_array_size(search->found->records) + RECORDS_MAX;
+	size_t most = json_array_size(search->found->records) +
+		      qr_later(BATCH_MIN, listing->count / BATCHES_MAX + 1);
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < listing->count; i++) {

@@ -16,6 +16,7 @@ struct ctl_node_layout {
 	int version;	   /* of the records that may be written */
 	bool is_newest;	   /* no peer has a layout of a higher version */
 	uint64_t layout;   /* the version of the node's layout */
+	uint64_t compared; /* as in struct ctl_read_back */
 };
 
 struct ctl_missing {

@@ -75,8 +75,11 @@ static struct ctl_missing find(struct ctl_read_back *read_back, const struct ctl
 	node.version = ctl_ledger_version(daemon->ledger);
 	node.cluster = picture->cluster;
 	node.is_newest = newest <= node.layout;
+	node.compared = read_back->compared;
 	state = ctl_ledger_lock(daemon->ledger);
 	missing = ctl_missing_find(state, &node);
+	if (read_back->compared == 0 && json_array_size(missing.records) == 0)
+		read_back->compared = ctl_state_next(state);
 	missing.may_upgrade = missing.may_upgrade && may_revise_all(picture->cluster, state);
 	/*
 	 * A version would make an old timeline the newest, and adopting it turns the archive off.

@@ -12,12 +12,13 @@
 
 /** Begins as zeros. Release and clear `tried` at the end, and when the state was replaced. */
 struct ctl_read_back {
-	uint64_t replacements; /* of the ledger's state, before it caught up; the caller sets it */
+	uint64_t replacements; /* of the ledger's state, before the search; the caller sets it */
 	json_t *tried;	       /* by the text of each recent record: its refusal, or "" */
 	qr_ns tried_ns;
-	qr_ns behind_ns;    /* since when the node has lacked a peer's layout; 0: it does not */
-	bool may_publish;   /* the node's layout may get a version, and so replace its peers' */
-	bool lacks_logs;    /* other nodes have logs that neither this node nor the state knows */
+	uint64_t compared; /* the state's next offset when the node first had nothing newer; or 0 */
+	qr_ns behind_ns;   /* since when the node has lacked a peer's layout; 0: it does not */
+	bool may_publish;  /* the node's layout may get a version, and so replace its peers' */
+	bool lacks_logs;   /* other nodes have logs that neither this node nor the state knows */
 	char obstacle[256]; /* what cannot be read back, with the next step; or "" */
 };
 
@@ -27,7 +28,7 @@ enum ctl_read_back_result {
 	CTL_READ_BACK_WAITS, /* for a peer's layout, or for the control log */
 };
 
-/** @param node  without `cluster`, `version` and `is_newest`, which this call finds out. */
+/** @param node  without `cluster`, `version`, `is_newest` and `compared`, which this call sets. */
 enum ctl_read_back_result ctl_read_back_advance(struct ctl_read_back *read_back,
 						const struct ctl_daemon *daemon,
 						struct ctl_node_layout node);

@@ -560,6 +560,7 @@ static void *run(void *context)
 
 	while (!reconciler->thread.is_stopping) {
 		uint64_t applied = ctl_ledger_applied(reconciler->daemon->ledger);
+		bool may_act;
 
 		if (applied == seen && ctl_clock_now() < next) {
 			/* until another record was applied */
@@ -569,11 +570,11 @@ static void *run(void *context)
 			continue;
 		}
 		seen = applied;
-		note_replacement(reconciler);
 		report_level(reconciler);
 		baseline.layout = ask_number(reconciler, "layout");
-		next = is_current(reconciler, &baseline.next) ? reconcile(reconciler, &baseline)
-							      : TRY_AGAIN;
+		may_act = is_current(reconciler, &baseline.next);
+		note_replacement(reconciler); /* Catching up may have replaced the state. */
+		next = may_act ? reconcile(reconciler, &baseline) : TRY_AGAIN;
 		report_wait(reconciler, baseline.layout != NO_LAYOUT);
 		if (ctl_ledger_awaits_read_back(reconciler->daemon->ledger))
 			next = qr_earlier(next, TURN / 2); /* requests wait for it */

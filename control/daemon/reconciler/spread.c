@@ -62,6 +62,7 @@ struct ctl_spread ctl_spread_find(const struct ctl_cluster *cluster,
 		is_heard |= silent == 0 || leader != NULL ||
 			    (members != NULL &&
 			     qr_configuration_has_quorum(members, holders.answering));
+		spread.current |= holders.current & holders.answering;
 		spread.newer |= holders.newer;
 		spread.silent |= silent;
 		spread.lacking |= needed & ~holders.current;

@@ -9,6 +9,7 @@
 #include "control/shared/cluster/cluster.h"
 
 struct ctl_spread {
+	qr_nodes current; /* voters that have the state's settings, or later ones */
 	qr_nodes newer;	  /* have a higher revision, or other settings of the same one */
 	qr_nodes silent;  /* hosts that may hide settings which were in force; 0: enough answer */
 	qr_nodes lacking; /* may still lead by older settings; 0: the state's are in force */

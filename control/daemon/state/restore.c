@@ -1,7 +1,7 @@
 /*
  * A restored control log describes its source. The first record of the new history voids what was
- * true only there: where the nodes were, which operations and deletions ran, and who was logged in. A trial copy
- * also leaves the archive to its source.
+ * true only there: where the nodes were, which operations and deletions ran, and who was logged
+ * in. A trial copy also leaves the archive to its source.
  */
 #include "control/daemon/state/archive.h"
 #include "control/daemon/state/internal.h"

@@ -10,6 +10,7 @@
 #include "control/shared/base/json.h"
 #include "tests/unit/unit.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,6 +27,7 @@ struct node {
 	struct store_roster_range closed[ROWS_MAX];
 	bool is_behind;
 	uint64_t layout;
+	uint64_t compared; /* by its daemon */
 };
 
 /* What the operator was told of a log. */
@@ -42,6 +44,7 @@ static struct world {
 	struct node nodes[NODES];
 	struct truth truths[NAMES];
 	qr_group next_group;
+	struct ctl_cluster cluster;
 	bool may_upgrade; /* as of the latest read-back */
 } world;
 
@@ -94,6 +97,8 @@ static void command(const char *type, const char *args)
 static void replace_state(const json_t *saved)
 {
 	ctl_state_destroy(world.state);
+	for (struct node *node = world.nodes; node < world.nodes + NODES; node++)
+		node->compared = 0;
 	if (saved != NULL) {
 		assert_int_equal(ctl_state_restore(saved, &world.state), QR_OK);
 	} else {
@@ -115,15 +120,15 @@ static struct ctl_listing list(const struct node *node)
 
 static struct ctl_missing find(const struct node *node)
 {
-	static const struct ctl_cluster no_replicas;
 	struct ctl_listing listing = list(node);
 	const struct ctl_node_layout layout = {&listing,
-					       &no_replicas,
+					       &world.cluster,
 					       {node->closed, node->roster.closed_count},
 					       node->roster.timeline,
 					       world.version,
 					       !node->is_behind,
-					       node->layout};
+					       node->layout,
+					       node->compared};
 	struct ctl_missing missing = ctl_missing_find(world.state, &layout);
 
 	free(listing.logs);
@@ -131,7 +136,7 @@ static struct ctl_missing find(const struct node *node)
 }
 
 /* Returns the number of records. Each comes twice, as from two daemons. */
-static size_t read_back(const struct node *node)
+static size_t read_back(struct node *node)
 {
 	size_t total = 0;
 
@@ -150,6 +155,8 @@ static size_t read_back(const struct node *node)
 		json_decref(missing.records);
 		assert_in_range(total, 0, 100);
 	}
+	if (node->compared == 0)
+		node->compared = ctl_state_next(world.state);
 	return total;
 }
 
@@ -404,6 +411,32 @@ static void before_revisions_only_a_later_command_keeps_less(void **context)
 	assert_int_equal(node->logs[0].settings.retention_bytes, 100);
 }
 
+static void a_node_without_a_version_keeps_less_only_with_proof(void **context)
+{
+	struct ctl_replica voter = {.node = 2, .group.group = FIRST, .tells_settings = true};
+	struct node *node = world.nodes;
+
+	(void)context;
+	world.version = 7;
+	world.cluster.replicas = &voter;
+	world.cluster.replica_count = 1;
+	command("log.create", "{'name':'a','placement':[[1,2]],'retention_bytes':300}");
+	command("log.alter", "{'name':'a','retention_bytes':200}");
+	/* The nodes have the settings of a later command, which the control log has lost. */
+	add_row(FIRST, "a")->settings.retention_bytes = 900;
+	node->logs[0].hosts = node->logs[0].founders = qr_nodes_of(1) | qr_nodes_of(2);
+	voter.settings_sum = qr_settings_sum(&node->logs[0].settings);
+	reconcile(node);
+	assert_int_equal(node->logs[0].settings.retention_bytes, 900);
+
+	/* The daemon misses a command, but the other voter has got it. */
+	command("log.alter", "{'name':'a','retention_bytes':100}");
+	node->compared = 0;
+	voter.settings_sum = qr_settings_sum(&ctl_state_find_log(world.state, "a")->settings);
+	reconcile(node);
+	assert_int_equal(node->logs[0].settings.retention_bytes, 100);
+}
+
 static void only_a_changed_log_of_the_file_is_read_back(void **context)
 {
 	(void)add_row(1, "plain");
@@ -417,6 +450,27 @@ static void only_a_changed_log_of_the_file_is_read_back(void **context)
 				    sizeof(struct qr_log_settings));
 	}
 	(void)context;
+}
+
+static void many_logs_take_few_searches(void **context)
+{
+	enum { LOGS = 16384 };
+	struct ctl_listing listing = {.count = LOGS,
+				      .logs = ctl_heap_take(LOGS, sizeof(struct dp_log_view))};
+	struct ctl_missing missing;
+
+	(void)context;
+	for (uint32_t i = 0; i < LOGS; i++) {
+		struct store_roster_log *row = &listing.logs[i].log;
+
+		*row = (struct store_roster_log){.group = FIRST + i, .hosts = 2, .founders = 2};
+		(void)snprintf(row->name, sizeof(row->name), "log%u", i);
+	}
+	missing = ctl_missing_find(
+		world.state, &(struct ctl_node_layout){&listing, &world.cluster, .version = 8});
+	assert_in_range(json_array_size(missing.records), LOGS / 8, LOGS / 4);
+	json_decref(missing.records);
+	free(listing.logs);
 }
 
 static void a_late_deletion_spares_a_namesake(void **context)
@@ -489,7 +543,9 @@ int main(void)
 		TEST(losing_or_rewinding_the_control_log_changes_no_log),
 		TEST(a_tie_keeps_what_either_side_keeps),
 		TEST(before_revisions_only_a_later_command_keeps_less),
+		TEST(a_node_without_a_version_keeps_less_only_with_proof),
 		TEST(only_a_changed_log_of_the_file_is_read_back),
+		TEST(many_logs_take_few_searches),
 		TEST(a_late_deletion_spares_a_namesake),
 		TEST(one_closed_partition_deletes_no_log),
 		TEST(a_restore_that_has_ended_since_does_not_delete_its_log),
