@@ -36,8 +36,7 @@ enum qr_error dp_host_load_history(struct dp_host *host, struct dp_problem *prob
 	if (host->published->is_replaced) {
 		dp_warn("node %u serves no client: a recovery has declared it lost. Stop it, and "
 			"repeat that 'quorate recover --survivors' here. If the recovery was "
-			"undone, "
-			"remove %s/" STORE_HISTORY_REPLACED_FILE ", and restart the node",
+			"undone, remove %s/" STORE_HISTORY_REPLACED_FILE ", and restart the node",
 			host->node, host->config->data);
 	}
 	return QR_OK;

@@ -246,7 +246,7 @@ static bool knows_node(const struct dp_host *host, const struct store_node *node
 	return node->node == host->node && !node->is_gone; /* its configuration has its address */
 }
 
-/** True if neither row has a revision, and the peer's would delete records that the own keeps. */
+/** True if neither row has a revision, and the peer's would delete records that ours keeps. */
 static bool keeps_less(const struct dp_host *host, const struct store_roster_log *log)
 {
 	const struct store_roster_log *own = store_roster_log_of(&host->roster->saved, log->group);
@@ -346,7 +346,7 @@ static enum qr_error apply(struct dp_host *host, uint64_t version, struct dp_lin
 	if (error != QR_OK || version <= host->published->layout->version)
 		return error;
 	error = dp_host_set_layout(host, 0, &deleted, problem);
-	/* A hold for the archive begins even if the node refuses the rest, and ends last. */
+	/* Set the timeline first and clear it last, so that a partial layout cannot trim unarchived records. */
 	if (error == QR_OK && layout->timeline != 0)
 		error = dp_host_set_timeline(host, layout->timeline, problem);
 	/* Nodes that left make room for those that came. */

@@ -36,6 +36,13 @@ struct dp_group *dp_core_find_group(struct dp_core *core, qr_group group)
 	return found != NULL && dp_group_is_here(found) ? found : NULL;
 }
 
+const struct dp_partition *dp_core_find_row(const struct dp_core *core, qr_group group)
+{
+	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
+
+	return roster != NULL ? dp_roster_partition(roster, group) : NULL;
+}
+
 struct dp_peer *dp_core_find_peer(struct dp_core *core, qr_node node)
 {
 	for (uint32_t p = 0; p < core->peer_count; p++) {

@@ -7,6 +7,8 @@
 
 /** NULL if the core does not host the group, or is closing it. */
 struct dp_group *dp_core_find_group(struct dp_core *core, qr_group group);
+/** The group's row in the published roster, hosted or not. NULL if there is none. */
+const struct dp_partition *dp_core_find_row(const struct dp_core *core, qr_group group);
 struct dp_peer *dp_core_find_peer(struct dp_core *core, qr_node node);
 static inline uint32_t dp_core_peer_position(const struct dp_core *core, const struct dp_peer *peer)
 {

@@ -154,22 +154,10 @@ static bool is_deletion_whole(const struct search *search, const struct ctl_stat
 	return true;
 }
 
-/* During a rename, the daemons of the two sides would undo each other's record. */
-static bool have_same_sections(const struct ctl_cluster *cluster)
-{
-	uint32_t known = 0;
-
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		uint32_t sum = cluster->members[i].delays.sections_sum;
-
-		if (sum != 0 && known != 0 && sum != known)
-			return false;
-		known = sum != 0 ? sum : known;
-	}
-	return true;
-}
-
-/* A node starts with a section's new name only if `renamed_from` has allowed that. */
+/*
+ * A node starts with a section's new name only if `renamed_from` has allowed that. While the nodes'
+ * sections differ, their daemons would undo each other's record.
+ */
 static void find_new_name(const struct search *search, const struct ctl_state_log *log)
 {
 	const struct dp_log_view *listed =
@@ -183,7 +171,7 @@ static void find_new_name(const struct search *search, const struct ctl_state_lo
 			       "log '%s' was renamed, but the control log has its old name: run "
 			       "'quorate cluster upgrade'",
 			       log->name);
-	} else if (have_same_sections(search->node->cluster)) {
+	} else if (ctl_cluster_other_sections(search->node->cluster, &(qr_nodes){0}) == 0) {
 		add_record(search, "log.rename",
 			   json_pack("{s:s, s:s}", "name", log->name, "to", listed->log.name));
 	}

@@ -689,6 +689,24 @@ qr_nodes ctl_cluster_nodes(const struct ctl_cluster *cluster)
 	return nodes;
 }
 
+qr_nodes ctl_cluster_other_sections(const struct ctl_cluster *cluster, qr_nodes *ret_same)
+{
+	qr_nodes others = 0;
+	uint32_t first = 0;
+
+	*ret_same = 0;
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		uint32_t sum = cluster->members[i].delays.sections_sum;
+
+		first = first != 0 ? first : sum;
+		if (sum != 0) {
+			*(sum == first ? ret_same : &others) |=
+				qr_nodes_of(cluster->members[i].endpoint.node);
+		}
+	}
+	return others;
+}
+
 qr_nodes ctl_cluster_answering(const struct ctl_cluster *cluster)
 {
 	qr_nodes nodes = 0;

@@ -109,6 +109,8 @@ bool ctl_cluster_is_cut_off(const struct ctl_member *member);
 qr_nodes ctl_cluster_nodes(const struct ctl_cluster *cluster);
 /** The nodes of which at least one core has answered. */
 qr_nodes ctl_cluster_answering(const struct ctl_cluster *cluster);
+/** The nodes that report other [log] sections than the first one, which is among `ret_same`. */
+qr_nodes ctl_cluster_other_sections(const struct ctl_cluster *cluster, qr_nodes *ret_same);
 /** Whether no node answers. Logs that were made while they ran are not known then. */
 bool ctl_cluster_is_silent(const struct ctl_cluster *cluster);
 /** True if enough nodes have answered to conclude that a log which is not listed does not exist. */

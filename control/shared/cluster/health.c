@@ -607,18 +607,9 @@ static void find_daemon_wait(const struct ctl_cluster *cluster, const struct ctl
 /* A client learns the logs' names from any one node. */
 static void find_renamed(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
-	qr_nodes same = 0;
-	qr_nodes others = 0;
-	uint32_t first = 0;
+	qr_nodes same;
+	qr_nodes others = ctl_cluster_other_sections(cluster, &same);
 
-	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		uint32_t sum = cluster->members[i].delays.sections_sum;
-
-		first = first != 0 ? first : sum;
-		if (sum != 0)
-			*(sum == first ? &same : &others) |=
-				qr_nodes_of(cluster->members[i].endpoint.node);
-	}
 	if (others == 0)
 		return;
 	ctl_findings_add(findings,

@@ -39,16 +39,9 @@ bool dp_founding_waits(const struct dp_core *core, const struct dp_group *group)
 	       nodes == qr_nodes_of(core->config.node);
 }
 
-static const struct dp_partition *find_row(const struct dp_core *core, qr_group group)
-{
-	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
-
-	return roster != NULL ? dp_roster_partition(roster, group) : NULL;
-}
-
 static struct qr_past past_of(const struct dp_core *core, qr_group group)
 {
-	const struct dp_partition *row = find_row(core, group);
+	const struct dp_partition *row = dp_core_find_row(core, group);
 
 	return row != NULL ? row->past : (struct qr_past){0};
 }
@@ -64,7 +57,7 @@ void dp_founding_prepare(const struct dp_core *core, const struct dp_group *grou
 	if (group->config.group >= core->config.made_first)
 		return;
 	parameters->bystanders = dp_core_peers(core) & ~group->config.replicas;
-	parameters->bystander_ns = find_row(core, 0) != NULL ? BYSTANDER_NS : UNGOVERNED_NS;
+	parameters->bystander_ns = dp_core_find_row(core, 0) != NULL ? BYSTANDER_NS : UNGOVERNED_NS;
 }
 
 void dp_founding_tell(const struct dp_core *core, qr_group group, struct qr_message *message)
@@ -81,7 +74,7 @@ void dp_founding_tell(const struct dp_core *core, qr_group group, struct qr_mess
 bool dp_founding_answer(struct dp_core *core, struct dp_peer *peer,
 			const struct wire_message *message)
 {
-	const struct dp_partition *row = find_row(core, message->group);
+	const struct dp_partition *row = dp_core_find_row(core, message->group);
 	const struct dp_group *group = dp_core_find_group(core, message->group);
 	const struct dp_layout *layout = core->published != NULL ? core->published->layout : NULL;
 	struct dp_mail mail = {.group = message->group};

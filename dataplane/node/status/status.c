@@ -428,13 +428,6 @@ void dp_status_fill(struct dp_core *core, const struct wire_status *request, siz
 		fill_stages(core, ret_reply);
 }
 
-static const struct dp_partition *find_partition(const struct dp_core *core, qr_group group)
-{
-	return core->published != NULL && core->published->roster != NULL
-		       ? dp_roster_partition(core->published->roster, group)
-		       : NULL;
-}
-
 /** Returns the longest election timeout of those replicas. */
 static qr_ns put_replica_rows(struct dp_core *core, uint32_t first, struct wire_rows *rows)
 {
@@ -444,7 +437,7 @@ static qr_ns put_replica_rows(struct dp_core *core, uint32_t first, struct wire_
 
 	for (uint32_t i = 0; i < count; i++) {
 		const struct dp_group *group = &core->groups[positions[i]];
-		const struct dp_partition *partition = find_partition(core, group->config.group);
+		const struct dp_partition *partition = dp_core_find_row(core, group->config.group);
 		struct wire_replica_row row = {
 			.revision = group->config.revision,
 			.settings_sum = partition != NULL ? partition->settings_sum : 0};
