@@ -76,6 +76,14 @@ static uint32_t count_here(const struct dp_host *host)
 	return count;
 }
 
+/** A log's only founder is still asking its nodes on standby, which may have become members. */
+static bool awaits_standby(const struct dp_host *host, const struct seen *seen)
+{
+	return seen->founding.proof == DP_PROOF_NONE &&
+	       seen->config->configuration.voters == qr_nodes_of(host->node) &&
+	       (seen->founding.awaits & seen->config->replicas) != 0;
+}
+
 /** Of all replicas of the configuration. */
 static struct dp_founding judge(const struct dp_host *host)
 {
@@ -86,7 +94,8 @@ static struct dp_founding judge(const struct dp_host *host)
 	struct seen seen;
 
 	while (next_seen(host, &position, &seen)) {
-		if (seen.founding.proof == DP_PROOF_ALONE && !is_held(host, seen.config))
+		if ((seen.founding.proof == DP_PROOF_ALONE && !is_held(host, seen.config)) ||
+		    awaits_standby(host, &seen))
 			seen.founding.proof = DP_PROOF_OPEN;
 		is_open = is_open || seen.founding.proof == DP_PROOF_OPEN;
 		all.awaits |= seen.founding.awaits;

@@ -118,7 +118,10 @@ def only_founder():
         nodes.quorate("member", "add", "demo", "1", "3", "--kept-up", "0.1")
         nodes.stop(2)
         shutil.rmtree(nodes.data(2))
+        nodes.stop(1, 3)  # Node 2 must not decide before they have answered.
         nodes.start(2)
+        says(nodes, 2, "until it has heard from node 1, 3")
+        nodes.start(1, 3)
         says(nodes, 2, "log lone/0 was on node 2 alone")
         append(nodes, "two")
         equal(read(nodes), ["one", "two"], "the log")
