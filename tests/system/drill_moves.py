@@ -13,6 +13,7 @@ NAMES = ("orders", "users", "clicks")
 SMALL_BYTES = 16384
 RETENTIONS = (0, SMALL_BYTES, SMALL_BYTES, 1 << 30)
 SHORT_AGE_S = 4
+RESTORE_FAILS_AFTER_S = 30  # without one of its nodes (docs/operations/archive-restore.md)
 NODES_MAX = 5  # cluster.Ports has room for so many
 
 
@@ -408,8 +409,9 @@ def join(operator):
   rebalance(operator)
 
 
-def wait_operations(operator):
-  operator.site.wait(lambda: "running" not in (answer := operator.site.run("operation", "list", is_quiet=True)).out and answer.code == 0, "all operations end")
+def wait_operations(operator, delay_s=0):
+  site = operator.site
+  site.wait(lambda: "running" not in (answer := site.run("operation", "list", is_quiet=True)).out and answer.code == 0, "all operations end", delay_s)
 
 
 def rebalance(operator):
@@ -436,7 +438,7 @@ def lose_machine(operator, node):
     site.wait(lambda: (groups := site.status()["groups"]) and all(group["leader"] and node not in [each["node"] for each in group["followers"]]
                                                                   for group in groups), f"the autopilot replaces node {node}")
     operator.achieve("cluster", "autopilot", "off")
-  wait_operations(operator)
+  wait_operations(operator, RESTORE_FAILS_AFTER_S if names else 0)
 
 
 def retire(operator):

@@ -114,8 +114,11 @@ class Operator:
     self.site.finish(process)
 
   def read(self, name):
-    """Returns the answer, and {value: (partition, offset)}."""
-    answer = self.site.run("read", name, "--show", "partition,offset", "--retry", self.site.patience_s / 2, is_quiet=True)
+    """Returns the answer, and {value: (partition, offset)}. If retention overtakes the reader, it begins again, as the message says."""
+    for _ in range(3):
+      answer = self.site.run("read", name, "--show", "partition,offset", "--retry", self.site.patience_s / 2, is_quiet=True)
+      if "is gone: retention keeps it from" not in answer.text:
+        break
     rows = [line.split("\t") for line in answer.out.splitlines()]
     return answer, {value: (int(partition), int(offset.split(":")[-1])) for partition, offset, value in rows}
 

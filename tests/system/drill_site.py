@@ -218,12 +218,12 @@ class Site(contextlib.ExitStack):
   def status(self):
     return self.ask("status", "--timeout", 2) or {"healthy": False, "problems": ["status prints nothing"], "nodes": [], "groups": []}
 
-  def wait(self, condition, what):
-    """Return the condition's first true value. Most conditions start a program, so the pauses grow."""
+  def wait(self, condition, what, delay_s=0):
+    """Return the condition's first true value. `delay_s` is a wait that the manual announces. Most conditions start a program, so the pauses grow."""
     start_s = time.monotonic()
     while not (value := condition()):
       waited_s = time.monotonic() - start_s
-      if waited_s > self.patience_s:
-        raise Violation(4, f"not within {self.patience_s} s: {what() if callable(what) else what}")
+      if waited_s > delay_s + self.patience_s:
+        raise Violation(4, f"not within {delay_s + self.patience_s} s: {what() if callable(what) else what}")
       time.sleep(min(0.1 + waited_s / 4, 1))
     return value
