@@ -3,6 +3,7 @@
 
 import contextlib
 import glob
+import json
 import os
 import pathlib
 import shutil
@@ -247,10 +248,14 @@ def test_control_log_elsewhere():
     check(awaited.exists(), "the lost machine would start open")
 
 
-def restore_and_start(nodes, file):
+def restore_and_start(nodes, file, old_mode=None):
+  """With `old_mode`, each machine keeps a daemon's snapshot that names this mode."""
   halt(nodes, nodes.daemons, *nodes.nodes)
   for node in nodes.nodes:
     restoring.wipe(nodes, node)
+    if old_mode is not None:
+      os.mkdir(folder := f"{nodes.data(node)}-control")
+      pathlib.Path(folder, "state").write_text("header\n" + json.dumps({"identity": {"mode": old_mode}}))
     recover(nodes, node, file, "--yes")
   nodes.start()
   equal(read(nodes, "demo"), ["salary"], "the log, read with the key")
@@ -261,7 +266,7 @@ def test_mode():
   with running(control="1,2", nodes=2, security="key") as nodes:
     nodes.quorate("log", "create", "orders")
     append(nodes, "demo", "salary")
-    restore_and_start(nodes, back_up_without_layout(nodes))
+    restore_and_start(nodes, back_up_without_layout(nodes), old_mode="both")  # The backup may have a stricter mode.
     check(not serves_strangers(nodes, 1), "a stranger reads before the mode is known")
     for node in nodes.nodes:  # The first node must stay in touch with the second, which still requires the key.
       nodes.daemons.start(node)

@@ -56,12 +56,15 @@ static void raise_from(struct tool_layout *layout, const char *data, const char 
 	glob_t found = {0};
 
 	(void)snprintf(pattern, sizeof(pattern), "%s%s", data, suffix);
-	(void)glob(pattern, GLOB_NOCHECK, NULL,
-		   &found); // NOLINT(concurrency-mt-unsafe): one caller
+	// NOLINTNEXTLINE(concurrency-mt-unsafe): one caller
+	(void)glob(pattern, GLOB_NOCHECK, NULL, &found);
 	for (size_t f = 0; f < found.gl_pathc; f++) {
 		enum seal_mode mode = read_mode(found.gl_pathv[f]);
 
 		if (mode <= layout->mode)
+			continue;
+		/* A source that names no mode may have a stricter one in its control log. */
+		if (!layout->has_mode && mode != SEAL_MODE_REQUIRED)
 			continue;
 		(void)printf("The cluster keeps the security mode '%s', which %s names.\n",
 			     seal_mode_name(mode), found.gl_pathv[f]);
