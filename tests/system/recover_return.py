@@ -110,6 +110,10 @@ def test_records_are_named(nodes):
   nodes.quorate("backup", nodes.data(1), "--incomplete", "-o", file := f"{nodes.directory}/new.backup")
   said = recover(nodes, 2, file, "--dry-run", "--incomplete")
   equal(findings(said)["demo/0"], "THE CLUSTER LACKS offsets 3 to 4", said)
+  for path in pathlib.Path(nodes.data(2)).glob("roster*"):
+    path.unlink()
+  said = recover(nodes, 2, *SURVIVORS, "--dry-run")
+  equal(re.findall(r"(?m)^group \d+: (.*) 0 to 4", said), ["NOT COMPARED: offsets"], f"the log without a name in {said}")
 
 
 def test_records_are_appended_again(nodes):

@@ -90,7 +90,8 @@ static enum verdict probe(struct comparison *comparison, qr_offset offset)
 static void compare_partition(struct comparison *comparison)
 {
 	const struct entry *entries = comparison->entries;
-	bool is_compared = entries[0].time_ns != 0;
+	/* The cluster cannot be asked for a partition without a name, such as "group 7". */
+	bool is_compared = entries[0].time_ns != 0 && strchr(comparison->name, ' ') == NULL;
 	bool is_exact = false; /* the cluster is known to lack the entry `high` */
 	uint32_t high = comparison->count;
 	uint32_t low = 0; /* the entries below it are shared */
@@ -128,7 +129,8 @@ static void take_line(void *context, char *line)
 	struct entry *entry;
 
 	if (line == NULL || line[0] == '#') {
-		compare_partition(comparison);
+		if (comparison->count != 0)
+			compare_partition(comparison);
 		free(comparison->name);
 		comparison->name = line != NULL ? ctl_heap_print("%s", line + 2) : NULL;
 		comparison->count = 0;

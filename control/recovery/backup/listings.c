@@ -4,7 +4,8 @@
  * list-nodes prints "NODE PORT ADDRESS" for each node that has joined or moved.
  *
  * list-records prints "# LOG/PARTITION" for each partition, then "FIRST END TIME" for each entry
- * with records. The tail is included, because it may have been acknowledged.
+ * with records. The tail is included, because it may have been acknowledged. A partition whose name
+ * is unknown is "group N".
  */
 #include "control/recovery/backup/names.h"
 #include "control/recovery/tool.h"
