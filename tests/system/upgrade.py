@@ -16,6 +16,7 @@ import tap
 from cluster import wait_for, wait_for_data
 from controld import Daemons
 from dynamic import ask
+from recover import halt, read, recover
 from released_data import check_stored, records, unpacked
 from releases import TOO_OLD, change, released_build
 from tap import check, equal
@@ -210,6 +211,48 @@ def the_archive_passes_between_builds():
             check(nodes.quorate("read", "long", "--timeout", "60").stdout.split() == values[:count], f"{nodes.build} restored other offloaded records")
 
 
+def recovery_across_the_upgrade():
+    """`recover` takes the archive and a backup of 0.5.0, and the times around the confirmation, with the file that the cluster ran on"""
+    logs = ("full:retention_bytes=30K", "raised:retention_bytes=30K")
+    with tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, logs=logs, security="key") as nodes, Daemons(nodes) as daemons:
+        archive, backup = archiving.Archive(nodes), f"{nodes.directory}/released.backup"
+
+        def add_records():
+            for log in ("full", "raised", "created") * 3:
+                nodes.quorate("append", log, input=b"0" * 20000 + b"\n")
+            wait_for(lambda: nodes.replicas("full")[1]["start"] >= nodes.end("full") - 2, 60, "a log is at its limit")
+            return restoring.source(archive, archive.wait_restorable())
+
+        nodes.build = released_build()
+        nodes.start()
+        daemons.start()
+        daemons.wait_ready()
+        nodes.quorate("log", "create", "created")
+        nodes.quorate("log", "alter", "raised", "--retention-bytes", "1G")
+        archive.enable()
+        timeline = ("--timeline", archive.status()["timeline"])
+        sources = [((*add_records(), *timeline), 3), ((backup,), 3)]
+        nodes.quorate("backup", nodes.data(1), "-o", backup)
+        change(nodes, daemons, 1, tap.BUILD)
+        daemons.wait_ready()
+        add_records()
+        archive.enable(interval="1h")  # The next time lies between a point without a layout and one with it.
+        sources.append(((*restoring.source(archive, time.time()), *timeline), 6))
+        confirm(nodes, daemons, 1)
+        wait_for(lambda: b"UPGRADE NOT CONFIRMED" not in nodes.quorate("status", check=False).stdout, 60, "the node confirms")
+        archive.enable()
+        sources.append(((*add_records(), *timeline), 9))
+        for source, count in sources:
+            halt(nodes, daemons, 1)
+            restoring.wipe(nodes, 1)
+            recover(nodes, 1, *source, "--yes")
+            nodes.start()
+            daemons.start()
+            daemons.wait_ready()
+            nodes.wait_healthy()
+            equal([len(read(nodes, log)) for log in ("raised", "created")], [count] * 2, f"the records from {source}")
+
+
 def halves_of_both_builds():
     """A control daemon governs a node of the other build: it creates and deletes a log of several partitions"""
     released = released_build()
@@ -335,6 +378,7 @@ def a_rolling_upgrade_from_an_older_release_loses_nothing():
 if __name__ == "__main__":
     os.environ["QUORATE_TEST_IDLE"] = ""
     tap.run([rolling_upgrade, revisions_begin_with_the_confirmation,
-             the_archive_passes_between_builds, halves_of_both_builds, either_build_leads, journals_pass_between_builds,
+             the_archive_passes_between_builds, recovery_across_the_upgrade, halves_of_both_builds, either_build_leads,
+             journals_pass_between_builds,
              a_confirmed_cluster_ignores_the_previous_release,
              an_older_cluster_can_go_back_to_the_previous_release, a_rolling_upgrade_from_an_older_release_loses_nothing])

@@ -150,6 +150,8 @@ static void measure(struct restore *restore, struct copy *copy,
 	    (item->kind == STORE_BACKUP_ENTRY && planned != NULL &&
 	     item->entry.index > planned->kept.index))
 		return;
+	if (copy->group == 0 && item->kind == STORE_BACKUP_ENTRY)
+		tool_sizes_take_control(&restore->sizes, &item->entry, bytes);
 	tool_sizes_take(&restore->sizes, item, bytes,
 			qr_later(copy->kept.first, copy->kept.latest));
 	copy->size_bytes = tool_sizes_bytes(&restore->sizes);

@@ -5,14 +5,18 @@
 #include "control/recovery/restore/sizes.h"
 
 #include "consensus/base/search.h"
+#include "consensus/seal/alias.h"
+#include "control/recovery/replica/entries.h"
+#include "control/recovery/restore/events.h"
 #include "control/recovery/restore/internal.h"
 #include "storage/io/section.h"
 
 #include <inttypes.h>
 
-#define SAMPLES_PER_LOG 1024u /* The distance of samples is this part of the readable bytes. */
-#define EXCESS_PART                                                                                \
-	16u /* of the limit: leaders tolerate so much (dataplane/node/leader/expire.c) */
+/* Samples lie at least the readable bytes divided by this number apart. */
+#define SAMPLES_PER_LOG 1024u
+/* Leaders let a log exceed its limit by this fraction (dataplane/node/leader/expire.c). */
+#define EXCESS_PART 16u
 
 struct sample {
 	qr_offset first_offset;
@@ -84,10 +88,37 @@ void tool_sizes_take(struct tool_sizes *sizes, const struct store_backup_item *i
 	}
 }
 
-/** Returns 0 if the file does not limit the partition, or the source shows the limit that it had. */
-static uint64_t find_unchecked_limit(const struct tool_layout *layout,
-				     const struct dp_log_config *log)
+static void note_record(void *context, const struct store_entry *entry, struct qr_span text)
 {
+	json_t *record = json_loadb((const char *)text.data, text.size_bytes, 0, NULL);
+	json_t *altered = context;
+	json_t *limit = NULL;
+	const char *type = "";
+	const char *name = "";
+
+	(void)entry;
+	(void)json_unpack(record, "{s:s, s:{s:s, s?o}}", "type", &type, "args", "name", &name,
+			  "retention_bytes", &limit);
+	if (strcmp(type, "log.alter") == 0 && json_is_integer(limit)) {
+		(void)json_object_set_new(altered, SEAL_LOG_NAME(name), json_true());
+	} else if (strcmp(type, "log.delete") == 0) {
+		(void)json_object_del(altered, SEAL_LOG_NAME(name));
+	}
+	json_decref(record);
+}
+
+void tool_sizes_take_control(struct tool_sizes *sizes, const struct store_entry *entry,
+			     const uint8_t *bytes)
+{
+	if (sizes->altered == NULL)
+		sizes->altered = json_object();
+	tool_events_visit(entry, tool_payload(entry, bytes), note_record, sizes->altered);
+}
+
+/** Returns 0 if the file does not limit the partition, or the source shows the limit that it had. */
+static uint64_t find_unchecked_limit(const struct restore *restore, const struct dp_log_config *log)
+{
+	const struct tool_layout *layout = &restore->layout;
 	const struct store_roster_log *row = store_roster_log_of(&layout->roster, log->first_group);
 	struct qr_log_settings settings = log->settings;
 
@@ -95,7 +126,8 @@ static uint64_t find_unchecked_limit(const struct tool_layout *layout,
 	    store_section_find_settings((const char *)layout->sections.data, log->first_group,
 					&settings))
 		return 0;
-	if (row != NULL && row->settings.retention_bytes != QR_AS_CONFIGURED)
+	if ((row != NULL && row->settings.retention_bytes != QR_AS_CONFIGURED) ||
+	    json_object_get(restore->sizes.altered, log->name) != NULL)
 		return 0;
 	return settings.compaction != QR_COMPACTION_ON ? settings.retention_bytes : 0;
 }
@@ -111,7 +143,7 @@ enum qr_error tool_sizes_check_file(struct restore *restore)
 		return QR_OK;
 	for (uint32_t l = 0; l < config->log_count; l++) {
 		const struct dp_log_config *log = &config->logs[l];
-		uint64_t limit_bytes = find_unchecked_limit(&restore->layout, log);
+		uint64_t limit_bytes = find_unchecked_limit(restore, log);
 		uint32_t c = QR_SEARCH(restore->copies, restore->count, group, log->first_group);
 		uint64_t size_bytes = 0;
 

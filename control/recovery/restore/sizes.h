@@ -8,6 +8,8 @@
 #include "control/recovery/bucket/buffer.h"
 #include "storage/format/backup.h"
 
+#include <jansson.h>
+
 struct restore;
 
 /** Zeroed memory is ready for a group item. */
@@ -15,6 +17,7 @@ struct tool_sizes {
 	qr_index before; /* the log's entries follow this one */
 	uint64_t total_bytes;
 	struct archive_buffer samples; /* of readable entries, ascending */
+	json_t *altered; /* its keys are the logs whose retention_bytes `log alter` has set */
 };
 
 /**
@@ -23,6 +26,9 @@ struct tool_sizes {
  */
 void tool_sizes_take(struct tool_sizes *sizes, const struct store_backup_item *item,
 		     const uint8_t *bytes, qr_offset first);
+/** Take the control log's next entry. A limit that it sets overrides the file's. */
+void tool_sizes_take_control(struct tool_sizes *sizes, const struct store_entry *entry,
+			     const uint8_t *bytes);
 /** The bytes that would stay if the first readable entry expired; never more, perhaps fewer. */
 uint64_t tool_sizes_bytes(const struct tool_sizes *sizes);
 /**
