@@ -50,7 +50,7 @@ static bool plan_control_log(struct ctl_recovery *recovery, qr_nodes *ret_voters
 	const struct ctl_target *target = recovery->target;
 	struct dp_ask asks[CTL_RECOVERY_ASKS_MAX];
 	uint32_t count = ctl_recovery_list_peers(recovery, 0, asks);
-	qr_node witness = 0;
+	qr_node working_node = 0;
 
 	if (target->config->control_nodes == 0) {
 		ctl_complain("%s has no [control] nodes, so there is no control log",
@@ -67,9 +67,9 @@ static bool plan_control_log(struct ctl_recovery *recovery, qr_nodes *ret_voters
 	if (!ctl_recovery_ask(recovery, asks, count, take_control_row))
 		return false;
 	for (uint32_t i = 0; i < count; i++)
-		witness = asks[i].context != NULL ? asks[i].node : witness;
-	*ret_voters = witness == 0 ? target->config->control_nodes : 0;
-	if (witness == 0) {
+		working_node = asks[i].context != NULL ? asks[i].node : working_node;
+	*ret_voters = working_node == 0 ? target->config->control_nodes : 0;
+	if (working_node == 0) {
 		(void)printf("The control log's voters will be those of [control] nodes: %s.\n",
 			     ctl_units_nodes(*ret_voters).text);
 		return run_control_tool(recovery, *ret_voters, true);
@@ -77,12 +77,12 @@ static bool plan_control_log(struct ctl_recovery *recovery, qr_nodes *ret_voters
 	if (recovery->choices->directory_count != 0) {
 		ctl_complain("the control log works on node %u: stop all nodes to replace it, or "
 			     "name no backup to let this node copy it",
-			     witness);
+			     working_node);
 		return false;
 	}
 	(void)printf("The control log works on node %u, so it stays. This node abandons its own "
 		     "replica, and copies that one.\n",
-		     witness);
+		     working_node);
 	return true;
 }
 

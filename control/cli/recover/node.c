@@ -58,8 +58,8 @@ static bool restore(struct ctl_recovery *recovery)
 	ctl_recovery_add_option(recovery, "credentials", credentials);
 	free(credentials);
 	ctl_recovery_add(recovery, "--");
-	for (size_t i = 0; i < arguments->own->directory_count; i++)
-		ctl_recovery_add(recovery, "%s", arguments->own->directories[i]);
+	for (size_t i = 0; i < choices->directory_count; i++)
+		ctl_recovery_add(recovery, "%s", choices->directories[i]);
 	if (!arguments->dry_run)
 		ctl_recovery_add(recovery, "%s", recovery->place.fresh);
 	return ctl_recovery_run_command(recovery);
@@ -242,8 +242,7 @@ static bool prepare(struct ctl_recovery *recovery)
 			"again: reset what other systems have stored of them.\n");
 	} else {
 		(void)printf("Node %u is no survivor, so it starts empty: the records that only it "
-			     "has are "
-			     "lost.\n",
+			     "has are lost.\n",
 			     recovery->node->node);
 	}
 	warn_of_return(recovery);

@@ -50,34 +50,22 @@ const struct dp_config *tool_names_config(uint64_t cluster)
 	return is_loaded && wire_cluster_id(config.cluster) == cluster ? &config : NULL;
 }
 
-static void add_configured(struct tool_names *names, const struct dp_log_config *from)
-{
-	struct tool_configured log = {.first_group = from->first_group,
-				      .partitions = from->partitions,
-				      .replicas = from->replicas,
-				      .standby = from->standby,
-				      .settings = from->settings};
-
-	(void)snprintf(log.name, sizeof(log.name), "%s", from->name);
-	archive_buffer_add(&names->configured, &log, sizeof(log));
-}
-
 void tool_names_init_from(struct tool_names *ret_names, const struct store_roster *roster,
 			  uint64_t cluster)
 {
 	const struct dp_config *config = tool_names_config(cluster);
 
-	*ret_names = (struct tool_names){0};
-	for (uint32_t l = 0; config != NULL && l <= config->log_count; l++)
-		add_configured(ret_names, l == 0 ? &config->control : &config->logs[l - 1]);
+	*ret_names = (struct tool_names){.config = config};
 	for (uint32_t l = 0; l < roster->log_count; l++) {
 		add(ret_names, roster->logs[l].group, roster->logs[l].name,
 		    roster->logs[l].partition);
 	}
 	archive_buffer_add(&ret_names->deleted, roster->closed,
 			   roster->closed_count * sizeof(roster->closed[0]));
-	TOOL_EACH (const struct tool_configured, log, ret_names->configured) {
-		for (uint32_t p = 0; log->first_group != 0 && p < log->partitions; p++) {
+	for (uint32_t l = 0; config != NULL && l < config->log_count; l++) {
+		const struct dp_log_config *log = &config->logs[l];
+
+		for (uint32_t p = 0; p < log->partitions; p++) {
 			if (store_roster_log_of(roster, log->first_group + p) == NULL)
 				add(ret_names, log->first_group + p, log->name, p);
 		}
@@ -88,7 +76,7 @@ void tool_names_add_sections(struct tool_names *names, const char *text)
 {
 	struct store_section row;
 
-	while (names->configured.size_bytes == 0 && store_section_next(&text, &row)) {
+	while (names->config == NULL && store_section_next(&text, &row)) {
 		for (qr_group group = row.first_group; !row.is_removed && group < row.end_group;
 		     group++) {
 			if (find(names, group) == NULL)
@@ -129,7 +117,6 @@ void tool_names_fini(struct tool_names *names)
 {
 	archive_buffer_fini(&names->partitions);
 	archive_buffer_fini(&names->deleted);
-	archive_buffer_fini(&names->configured);
 }
 
 bool tool_names_has(const struct tool_names *names, qr_group group)

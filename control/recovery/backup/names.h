@@ -13,20 +13,10 @@ struct tool_name {
 	char text[TOOL_NAME_BYTES]; /* such as "events/0" */
 };
 
-/** A [log] section of the configuration, or its control log. */
-struct tool_configured {
-	char name[STORE_ROSTER_NAME_MAX + 1];
-	qr_group first_group;
-	uint32_t partitions;
-	qr_nodes replicas;
-	qr_nodes standby;
-	struct qr_log_settings settings;
-};
-
 struct tool_names {
 	struct archive_buffer partitions; /* of struct tool_name */
 	struct archive_buffer deleted;	  /* of struct store_roster_range */
-	struct archive_buffer configured; /* of struct tool_configured; the control log is first */
+	const struct dp_config *config;	  /* NULL: the configuration is unknown */
 };
 
 /**

@@ -151,7 +151,7 @@ static enum qr_error read_layout(struct restore *restore)
 	    (before->size_bytes != after->size_bytes ||
 	     memcmp(before->data, after->data, before->size_bytes) != 0) &&
 	    (error = take_layout(restore, before)) == QR_OK)
-		error = tool_layout_check_file(restore);
+		error = tool_sections_check_file(restore);
 	if (error == QR_OK)
 		error = take_layout(restore, after);
 	restore->layout.has_roster &= is_roster_of_time(plan, &restore->layout.roster);

@@ -226,13 +226,12 @@ static enum qr_error give_to_voters(struct job *job)
 /** The archive has the lost log's entries, so the daemons must begin a new timeline. */
 static enum qr_error write_mark(struct job *job)
 {
-	int fd = openat(job->node.fd, "restored",
-			O_WRONLY | O_CREAT | O_TRUNC | O_SYNC | O_NOFOLLOW | O_CLOEXEC, 0640);
-	bool is_written = fd >= 0 && dprintf(fd, "%016" PRIx64 "\n", job->chain | 1) > 0;
+	enum qr_error error;
 
-	if (fd >= 0)
-		(void)close(fd);
-	return is_written ? QR_OK : fail(job, "the file 'restored'");
+	job->restore.mark = job->chain;
+	error = tool_restore_write_mark(&job->restore, job->node.fd);
+	job->problem = job->restore.problem;
+	return error;
 }
 
 static enum qr_error prepare_node(struct job *job)

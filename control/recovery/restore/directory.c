@@ -25,7 +25,8 @@
 enum qr_error tool_restore_write_text(struct restore *restore, int folder, const char *name,
 				      const void *text, size_t size_bytes)
 {
-	int fd = openat(folder, name, O_WRONLY | O_CREAT | O_TRUNC | O_SYNC | O_CLOEXEC, 0640);
+	int fd = openat(folder, name,
+			O_WRONLY | O_CREAT | O_TRUNC | O_SYNC | O_NOFOLLOW | O_CLOEXEC, 0640);
 	enum qr_error error = QR_OK;
 
 	errno = ENOSPC; /* the cause of a short write */
@@ -38,8 +39,7 @@ enum qr_error tool_restore_write_text(struct restore *restore, int folder, const
 	return error;
 }
 
-/** The control daemon begins a new timeline of the archive when it finds a new mark. */
-static enum qr_error write_mark(struct restore *restore, int folder)
+enum qr_error tool_restore_write_mark(struct restore *restore, int folder)
 {
 	char text[sizeof("0123456789abcdef\n")];
 
@@ -72,7 +72,7 @@ static enum qr_error write_history(struct restore *restore, struct store_directo
 	return error == QR_OK ? store_history_save(directory, &history, &restore->problem) : error;
 }
 
-/** Into a directory that is there for it. */
+/** Write everything into the open directory, and its identity last. */
 static enum qr_error fill(struct restore *restore, struct store_directory *directory,
 			  const char *path)
 {
@@ -84,7 +84,7 @@ static enum qr_error fill(struct restore *restore, struct store_directory *direc
 	restore->directory = NULL;
 	identity.cluster = restore->cluster;
 	if (error == QR_OK)
-		error = write_mark(restore, directory->fd);
+		error = tool_restore_write_mark(restore, directory->fd);
 	(void)unlinkat(directory->fd, REVOCATIONS_NAME, 0); /* of an interrupted restore */
 	if (error == QR_OK && restore->revocations != NULL) {
 		error = tool_restore_write_text(restore, directory->fd, REVOCATIONS_NAME,

@@ -12,18 +12,15 @@
 #include "consensus/base/assert.h"
 #include "consensus/base/configuration.h"
 #include "consensus/base/crc.h"
-#include "consensus/base/search.h"
 
 #include <stdio.h>
 
 /** Returns NULL unless the restore has entries of the group. */
 static const struct copy *find_restored(const struct restore *restore, qr_group group)
 {
-	uint32_t at = QR_SEARCH(restore->copies, restore->count, group, group);
-	const struct copy *copy = &restore->copies[at];
+	const struct copy *copy = tool_restore_find_copy(restore, group);
 
-	return at < restore->count && copy->group == group && copy->end.last.index != 0 ? copy
-											: NULL;
+	return copy != NULL && copy->end.last.index != 0 ? copy : NULL;
 }
 
 /** The nodes that will run, as far as the command line says. */
@@ -81,11 +78,10 @@ static bool place(struct restore *restore, struct store_roster_log *row)
 }
 
 /** The file gives this partition its hosts. It needs a row only if the decree names others. */
-static void place_configured(struct restore *restore, const struct tool_configured *log,
+static void place_configured(struct restore *restore, const struct dp_log_config *log,
 			     uint32_t partition)
 {
 	struct store_roster *roster = &restore->layout.roster;
-	const struct tool_configured *control = (const void *)restore->names.configured.data;
 	qr_group group = log->first_group + partition;
 	struct store_roster_log *known = store_roster_log_of(roster, group);
 	struct store_roster_log row = {group, partition, .hosts = log->replicas | log->standby,
@@ -98,7 +94,8 @@ static void place_configured(struct restore *restore, const struct tool_configur
 		return; /* Its founders found it again. */
 	if (!place(restore, &row))
 		return;
-	if (control->partitions == 0) { /* Without daemons, nothing could change a row again. */
+	/* Without daemons, nothing could change a row again. */
+	if (restore->names.config->control.partitions == 0) {
 		(void)printf("group %u: name its new voters in `standby` of [log %s] before the "
 			     "nodes start, or it gets no leader\n",
 			     group, log->name);
@@ -116,6 +113,7 @@ static void place_configured(struct restore *restore, const struct tool_configur
 
 void tool_hosts_place(struct restore *restore)
 {
+	const struct dp_config *config = restore->names.config;
 	struct store_roster *roster = &restore->layout.roster;
 
 	if (!restore->layout.has_roster || restore->options->group_given)
@@ -139,7 +137,9 @@ void tool_hosts_place(struct restore *restore)
 		if (!roster->logs[l].follows_file)
 			(void)place(restore, &roster->logs[l]);
 	}
-	TOOL_EACH (const struct tool_configured, log, restore->names.configured) {
+	for (uint32_t l = 0; config != NULL && l <= config->log_count; l++) {
+		const struct dp_log_config *log = l == 0 ? &config->control : &config->logs[l - 1];
+
 		for (uint32_t p = 0; restore->decree.nodes != 0 && p < log->partitions; p++)
 			place_configured(restore, log, p);
 	}

@@ -95,6 +95,8 @@ QR_MUST_USE enum qr_error tool_restore_logs(struct restore *restore, const char 
 
 /** Restore into `path`. After a failure it is empty again, unless `can_continue` is set. */
 QR_MUST_USE enum qr_error tool_restore_directory(struct restore *restore, const char *path);
+/** Write the file `restored`. A new mark makes the daemon begin a new timeline. Errors: QR_IO. */
+QR_MUST_USE enum qr_error tool_restore_write_mark(struct restore *restore, int folder);
 /** Write a file durably. Errors: QR_IO. */
 QR_MUST_USE enum qr_error tool_restore_write_text(struct restore *restore, int folder,
 						  const char *name, const void *text,

@@ -1,6 +1,6 @@
 /*
- * Merges the layouts of a restore's backups, and writes them
- * into the new directory. The restored logs then serve without a control daemon.
+ * Merges the layouts of a restore's source, and writes them into the new directory. The restored
+ * logs then serve without a control daemon.
  *
  * A crash leaves some of these files in a directory without an identity, and the next restore
  * removes them.
@@ -53,9 +53,7 @@ enum qr_error tool_layout_take(struct restore *restore, const struct store_backu
 {
 	struct tool_layout *layout = &restore->layout;
 	const struct qr_span roster = {bytes + STORE_BACKUP_BLOCK_BYTES, item->roster_bytes};
-	/*
-	 * A survivor keeps its own sections. Otherwise the newest backup has the values in force.
-	 */
+	/* A survivor keeps its own sections. Otherwise those of the newest backup win. */
 	bool is_own = restore->options->survivor != NULL && layout->node == restore->options->node;
 	uint64_t rank = is_own ? UINT64_MAX : restore->begun_ns[restore->backup];
 

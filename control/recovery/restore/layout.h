@@ -1,4 +1,4 @@
-/* The names, settings and security mode of a restore's backups, merged. */
+/* The names, settings and security mode of a restore's backups or archive, merged. */
 #ifndef CTL_RECOVERY_RESTORE_LAYOUT_H
 #define CTL_RECOVERY_RESTORE_LAYOUT_H
 
@@ -39,13 +39,13 @@ void tool_layout_remove(int folder);
 /* ---- sections.c ---- */
 
 /** True if the restored node will start with the configuration that this program was given. */
-bool tool_layout_is_for_node(const struct restore *restore);
+bool tool_sections_has_node_file(const struct restore *restore);
 /**
  * Judge that configuration as the node will. This changes nothing but `restore->problem`.
  * Errors: QR_CONFIG  a section has moved or was replaced; QR_CONFLICT  one keeps less, without
  *         --incomplete.
  */
-QR_MUST_USE enum qr_error tool_layout_check_file(struct restore *restore);
+QR_MUST_USE enum qr_error tool_sections_check_file(struct restore *restore);
 /** Write the file `sections`. Errors: QR_IO. */
 QR_MUST_USE enum qr_error tool_sections_write(struct restore *restore, int folder);
 

@@ -408,7 +408,7 @@ enum qr_error tool_restore_logs(struct restore *restore, const char *folder)
 	if (error == QR_OK)
 		error = tool_losses_judge(restore);
 	if (error == QR_OK)
-		error = tool_layout_check_file(restore);
+		error = tool_sections_check_file(restore);
 	if (error == QR_OK)
 		error = tool_sizes_check_file(restore);
 	if (error == QR_OK) {

@@ -116,12 +116,11 @@ static bool is_selection(const struct restore *restore)
 /** The roster names the control log only if that was moved. */
 static void find_missing_control_log(struct restore *restore)
 {
-	TOOL_EACH (const struct tool_configured, log, restore->names.configured) {
-		if (log->first_group == 0 && log->partitions != 0 &&
-		    tool_restore_find_copy(restore, 0) == NULL &&
-		    !tool_names_has(&restore->names, 0))
-			note_missing(restore, log->name);
-	}
+	const struct dp_config *config = restore->names.config;
+
+	if (config != NULL && config->control.partitions != 0 &&
+	    tool_restore_find_copy(restore, 0) == NULL && !tool_names_has(&restore->names, 0))
+		note_missing(restore, config->control.name);
 }
 
 /** The roster of a `backup --group` has no other groups, but the control log and the file do. */
@@ -146,8 +145,8 @@ static void find_missing_logs(struct restore *restore)
 	 * A plain restore may serve another machine, so this one's file then only supplies names. A
 	 * decree must be the same on the machines that have no file.
 	 */
-	if (is_plain && (restore->options->members != 0 || !tool_layout_is_for_node(restore)))
-		restore->names.configured.size_bytes = 0;
+	if (is_plain && (restore->options->members != 0 || !tool_sections_has_node_file(restore)))
+		restore->names.config = NULL;
 	if (restore->options->survivor != NULL)
 		compare_with_archive(restore);
 }

@@ -45,7 +45,7 @@ static int restore_into(struct restore *restore, const char *path)
 	return TOOL_OK;
 }
 
-/** Read all backups for what each of them has. @return false: told. */
+/** Choose the backup for each group. Returns false after printing the reason. */
 static bool choose(struct restore *restore)
 {
 	const struct tool_options *options = restore->options;

@@ -31,7 +31,7 @@ static const struct dp_config *find_config(const struct restore *restore)
 		       : NULL;
 }
 
-bool tool_layout_is_for_node(const struct restore *restore)
+bool tool_sections_has_node_file(const struct restore *restore)
 {
 	return find_config(restore) != NULL;
 }
@@ -76,7 +76,7 @@ static void refuse(const void *context, const char *reason)
 	(void)printf("%s\n", reason);
 }
 
-enum qr_error tool_layout_check_file(struct restore *restore)
+enum qr_error tool_sections_check_file(struct restore *restore)
 {
 	const struct dp_config *config = find_config(restore);
 	struct store_section_log logs[DP_CONFIG_LOGS_MAX];
@@ -146,7 +146,7 @@ enum qr_error tool_sections_write(struct restore *restore, int folder)
 	if (text.size_bytes != 0) {
 		if (config != NULL && restore->options->incomplete)
 			accept_settings(&text, config);
-		/* The last line has its line feed. */
+		/* The text already ends with the marker's first line feed. */
 		archive_buffer_add(&text, &STORE_SECTIONS_RESTORED[1],
 				   strlen(STORE_SECTIONS_RESTORED) - 1);
 	}

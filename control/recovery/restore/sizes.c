@@ -139,7 +139,7 @@ enum qr_error tool_sizes_check_file(struct restore *restore)
 	bool deletes = false;
 
 	/* Survivors keep the file that they ran with. */
-	if (!tool_layout_is_for_node(restore) || options->survivor != NULL)
+	if (!tool_sections_has_node_file(restore) || options->survivor != NULL)
 		return QR_OK;
 	for (uint32_t l = 0; l < config->log_count; l++) {
 		const struct dp_log_config *log = &config->logs[l];
