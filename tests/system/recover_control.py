@@ -6,6 +6,7 @@ import glob
 import os
 import pathlib
 import shutil
+import signal
 import subprocess
 
 import tap  # first: it makes scripts/ importable
@@ -106,6 +107,18 @@ def test_backup(site):
   check(len(glob.glob(f"{site.archive.directory}/*/*")) > len(timelines), "the archive continues the lost log's timeline")
 
 
+def recover_during_election(nodes):
+  """Run the command for node 3 while node 1 knows no leader, and node 2 pauses. Returns its output."""
+  nodes.signal(2, signal.SIGSTOP)
+  wait_for(lambda: nodes.replicas("_control").get(1, {}).get("role") == "pre-candidate", 60, "node 1 knows no leader")
+  with nodes.popen("recover", "--node", "3", "--control-log", "--yes", stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as command:
+    said = command.stdout.readline()
+    nodes.signal(2, signal.SIGCONT)
+    said += command.stdout.read()
+  equal(command.returncode, 0, f"the status after {said}")
+  return said
+
+
 def test_no_backup(site):
   """Without a backup the logs are known again, and a machine that has missed the command cannot bring the old log back"""
   nodes = site.nodes
@@ -117,7 +130,7 @@ def test_no_backup(site):
   nodes.start(3)
   wait_for(lambda: b"DIVERGED" in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, 60, "the status names node 3")
   nodes.stop(3)
-  check("copies that one" in (said := recover(nodes, 3, "--control-log", "--yes")), said)
+  check("copies that one" in (said := recover_during_election(nodes)) and "waiting for a leader" in said, said)
   start(site, 3)
   nodes.wait_voter(3, "_control")
   site.archive.enable()

@@ -1,10 +1,17 @@
 /* `quorate recover --control-log` replaces a stopped node's control log, and no other log. */
 #include "control/cli/recover/recovery.h"
 #include "control/cli/terminal/confirm.h"
+#include "control/shared/base/clock.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/history.h"
 
+#include "dataplane/host/clock.h"
+
+#include <string.h>
 #include <unistd.h>
+
+#define ELECTION_NS (10 * QR_SECOND)
+#define PAUSE_NS (200 * QR_MS)
 
 /** Sets the ask's context if its node follows a leader of the control log, or is that leader. */
 static void take_control_row(struct dp_ask *ask, const struct dp_answer *answer)
@@ -15,6 +22,38 @@ static void take_control_row(struct dp_ask *ask, const struct dp_answer *answer)
 	ask->done = true;
 	if (wire_next_replica_row(&rows, &row) && row.status.group == 0 && row.status.leader != 0)
 		ask->context = ask;
+}
+
+/**
+ * Find a node on which the control log works, or 0. A new log would displace a sound one that is
+ * only between two leaders, so running nodes get time for an election.
+ * Returns false after printing why no node can be asked.
+ */
+static bool find_working_node(struct ctl_recovery *recovery, qr_node *ret_node)
+{
+	struct dp_ask peers[CTL_RECOVERY_ASKS_MAX];
+	struct dp_ask asks[CTL_RECOVERY_ASKS_MAX];
+	uint32_t count = ctl_recovery_list_peers(recovery, 0, peers);
+	qr_ns deadline_ns = ctl_clock_now() + ELECTION_NS;
+
+	*ret_node = 0;
+	ctl_history_follow(recovery->target->config, recovery->node->node);
+	for (bool is_first = true;; is_first = false) {
+		bool has_answer = false;
+
+		memcpy(asks, peers, count * sizeof(*asks));
+		if (!ctl_recovery_ask(recovery, asks, count, take_control_row))
+			return false;
+		for (uint32_t i = 0; i < count; i++) {
+			has_answer |= asks[i].done;
+			*ret_node = asks[i].context != NULL ? asks[i].node : *ret_node;
+		}
+		if (*ret_node != 0 || !has_answer || ctl_clock_now() >= deadline_ns)
+			return true;
+		if (is_first)
+			ctl_complain("other nodes run: waiting for a leader of the control log");
+		dp_time_sleep(PAUSE_NS);
+	}
 }
 
 /**
@@ -48,9 +87,7 @@ static bool run_control_tool(struct ctl_recovery *recovery, qr_nodes voters, boo
 static bool plan_control_log(struct ctl_recovery *recovery, qr_nodes *ret_voters)
 {
 	const struct ctl_target *target = recovery->target;
-	struct dp_ask asks[CTL_RECOVERY_ASKS_MAX];
-	uint32_t count = ctl_recovery_list_peers(recovery, 0, asks);
-	qr_node working_node = 0;
+	qr_node working_node;
 
 	if (target->config->control_nodes == 0) {
 		ctl_complain("%s has no [control] nodes, so there is no control log",
@@ -63,11 +100,8 @@ static bool plan_control_log(struct ctl_recovery *recovery, qr_nodes *ret_voters
 			     recovery->place.data);
 		return false;
 	}
-	ctl_history_follow(target->config, recovery->node->node);
-	if (!ctl_recovery_ask(recovery, asks, count, take_control_row))
+	if (!find_working_node(recovery, &working_node))
 		return false;
-	for (uint32_t i = 0; i < count; i++)
-		working_node = asks[i].context != NULL ? asks[i].node : working_node;
 	*ret_voters = working_node == 0 ? target->config->control_nodes : 0;
 	if (working_node == 0) {
 		(void)printf("The control log's voters will be those of [control] nodes: %s.\n",
