@@ -1,4 +1,4 @@
-<!-- Connect and Debezium's connector for PostgreSQL, for kafka_debezium.py. The parent pins Kafka's version. -->
+<!-- Connect and Debezium's connector for PostgreSQL, for kafka_debezium.py. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <parent>
@@ -8,6 +8,9 @@
     <relativePath>../../../bench/peers/pom.xml</relativePath>
   </parent>
   <artifactId>debezium</artifactId>
+  <properties>
+    <kafka.version>4.4.0</kafka.version>
+  </properties>
   <dependencies>
     <dependency>
       <groupId>org.apache.kafka</groupId>
@@ -17,7 +20,7 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-postgres</artifactId>
-      <version>3.7.1.Final</version>
+      <version>3.8.0.Final</version>
     </dependency>
   </dependencies>
 </project>
