@@ -205,8 +205,9 @@ def of_a_log_that_begins_later():
         append(nodes, 32)
         wait_for(lambda: start_of(nodes) > 0, 60, "the log begins later")
         path = os.path.join(nodes.directory, "backup")
+        # communicate() bypasses the buffer, so it would miss whatever the first read has left there.
         with subprocess.Popen(mortal([nodes.binary("quorate"), "--config", nodes.config, "backup", nodes.data(3)]),
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE) as reader:
+                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as reader:
             first = reader.stdout.read(BLOCK)
             # Far behind what the command can have read, with a pipe that nobody empties.
             ahead = segment_files(nodes, 3)[-3]
@@ -215,8 +216,8 @@ def of_a_log_that_begins_later():
                      "what was to be read is given up")
             out, said = reader.communicate(timeout=120)
         equal(reader.returncode, 0, f"exit of the backup: {said.decode()}")
-        with open(path, "wb") as file:
-            file.write(first + out)
+        out = first + out
+        Path(path).write_bytes(out)
         begun = sum(out[at:at + 4] == GROUP_MAGIC for at in range(0, len(out), BLOCK))
         check(begun >= 2, f"the group was begun {begun} times, the log should have been given up")
         extent = Extent(said.decode())
