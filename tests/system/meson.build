@@ -213,6 +213,8 @@ cluster_tests = {
   'recover_control': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'founders': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'recover_layout': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'recover_tickets': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'recover_retention': {'timeout': 900, 'needs': [quorate_controld_exe]},
   'recover_return': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'read_memory': {'timeout': 600, 'tools': ['kafka'], 'needs': [records_driver_exe, quorate_kafka_exe, quorate_controld_exe, quorate_log_exe]},
   'records': {'timeout': 300, 'needs': [records_driver_exe, keyed_exe, quorate_controld_exe]},
@@ -290,14 +292,14 @@ gate_tests = [
   'altering', 'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
   'compaction_limits', 'counts', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
-  'partition', 'pause', 'recover', 'recover_control', 'recover_layout', 'recover_return', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
+  'partition', 'pause', 'recover', 'recover_control', 'recover_layout', 'recover_return', 'recover_tickets', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
   'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections', 'revisions', 'founders',
 ]
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
   'kafka_wide', 'machine_restores', 'machine_survivors', 'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
-  'kafka_flink', 'kafka_spark', 'kubernetes', 'drill',
+  'kafka_flink', 'kafka_spark', 'kubernetes', 'drill', 'recover_retention',
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
   'bench_packets', 'bench_peers', 'bindings', 'bonds', 'bundle', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
   'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',

@@ -39,6 +39,7 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 {
 	uint32_t place = QR_SEARCH(choice->groups, choice->group_count, group, end->group);
 	struct tool_chosen *chosen = &choice->groups[place];
+	uint64_t begun_ns = choice->origins[reading->backup].begun_ns;
 
 	if (tool_choice_find(choice, end->group) == NULL) {
 		if (choice->group_count == TOOL_GROUPS_MAX)
@@ -47,11 +48,14 @@ static enum qr_error weigh(struct tool_choice *choice, const struct reading *rea
 		choice->group_count++;
 		*chosen = (struct tool_chosen){.group = end->group, .best = reading->backup};
 	}
-	if (tool_is_further(&end->last, &chosen->end))
-		chosen->is_short = chosen->is_proven = false;
+	if (tool_is_further(&end->last, &chosen->end)) {
+		chosen->is_short = false;
+		chosen->proven_ns = 0;
+	}
 	if (!tool_is_further(&chosen->end, &end->last)) {
 		chosen->is_short |= tool_backup_is_short(end);
-		chosen->is_proven |= !end->is_unproven;
+		chosen->proven_ns =
+			qr_later(chosen->proven_ns, end->is_unproven ? 0 : begun_ns | 1);
 	}
 	/* Of two copies with the same end, the longer one allows more cuts. */
 	if (tool_is_further(&end->last, &chosen->end) ||
@@ -86,20 +90,24 @@ static void note_changes(struct reading *reading, struct qr_span payload)
 		reading->session = change.op == STORE_SESSION_OPEN ? change.session : 0;
 }
 
-/* ---- the mark of a restore ---- */
+/* ---- records of the control log ---- */
 
-static void note_restore(void *context, const struct store_entry *entry, struct qr_span text)
+static void note_record(void *context, const struct store_entry *entry, struct qr_span text)
 {
-	static const char wanted[] = "cluster.restore";
+	json_t *record = json_loadb((const char *)text.data, text.size_bytes, 0, NULL);
 	struct tool_origin *origin = context;
+	const char *compaction = "off";
 	const char *type = "";
-	json_t *record;
+	json_int_t age_ms = 0;
+	json_int_t bytes = 0;
 
-	if (memmem(text.data, text.size_bytes, wanted, strlen(wanted)) == NULL)
-		return;
-	record = json_loadb((const char *)text.data, text.size_bytes, 0, NULL);
-	if (json_unpack(record, "{s:s}", "type", &type) == 0 && strcmp(type, wanted) == 0)
+	(void)json_unpack(record, "{s:s, s:{s?I, s?I, s?s}}", "type", &type, "args",
+			  "retention_bytes", &bytes, "retention_age_ms", &age_ms, "compaction",
+			  &compaction);
+	if (strcmp(type, "cluster.restore") == 0)
 		origin->restored_ns = entry->time_ns;
+	if (strncmp(type, "log.", strlen("log.")) == 0)
+		origin->has_limits |= bytes != 0 || age_ms != 0 || strcmp(compaction, "off") != 0;
 	json_decref(record);
 }
 
@@ -158,7 +166,7 @@ static enum qr_error take(struct tool_choice *choice, struct reading *reading,
 			note_changes(reading, tool_payload(&item->entry, bytes));
 		if (reading->group.group == 0) {
 			tool_events_visit(&item->entry, tool_payload(&item->entry, bytes),
-					  note_restore, &choice->origins[reading->backup]);
+					  note_record, &choice->origins[reading->backup]);
 		}
 		return QR_OK;
 	case STORE_BACKUP_END:

@@ -21,10 +21,10 @@ struct tool_chosen {
 	qr_index settled; /* committed for certain up to here, as one of them knows */
 	struct qr_configuration configuration; /* who belonged to it at its end */
 	uint32_t vouching;		       /* bit b: backup b has added to `nodes` */
-	bool is_short;	  /* a backup with this end says that the log has gone on */
-	bool is_proven;	  /* a backup with this end had every committed entry of its time */
-	bool is_deleted;  /* during one of the backups */
-	uint64_t session; /* one of its producers' at its end; 0: there is room for another one */
+	bool is_short;	    /* a backup with this end says that the log has gone on */
+	uint64_t proven_ns; /* when this end was last shown to be complete; 0: never */
+	bool is_deleted;    /* during one of the backups */
+	uint64_t session;   /* one of its producers' at its end; 0: there is room for another one */
 };
 
 /** Where a backup comes from. */
@@ -32,6 +32,7 @@ struct tool_origin {
 	qr_node node;
 	uint64_t begun_ns;
 	uint64_t restored_ns; /* of the last `cluster.restore` in its control log; 0: none */
+	bool has_limits;      /* its control log gives some log a retention or compaction */
 	bool has_history;
 	struct qr_history history;
 };

@@ -65,7 +65,7 @@ static void decide(struct restore *restore, struct copy *copy, struct dp_cut_log
 		copy->doubt = DOUBT_TAIL;
 	} else if (is_short || (copy->chosen != NULL && copy->chosen->is_short)) {
 		copy->doubt = DOUBT_SHORT;
-	} else if (copy->chosen != NULL ? !copy->chosen->is_proven : copy->end.is_unproven) {
+	} else if (copy->chosen != NULL ? copy->chosen->proven_ns == 0 : copy->end.is_unproven) {
 		copy->doubt = DOUBT_END;
 	}
 	restore->short_groups += copy->doubt != DOUBT_NONE;
@@ -76,6 +76,47 @@ static void decide(struct restore *restore, struct copy *copy, struct dp_cut_log
 					  : qr_later(settled, copy->begin.start.before + 1);
 		log->last = qr_earlier(log->last, copy->last_kept);
 	}
+}
+
+/** An unknown configuration may set a limit, and so may the trimmed part of the control log. */
+static bool may_have_limit(const struct restore *restore, const struct copy *control,
+			   qr_group group)
+{
+	const struct dp_config *config = tool_names_config(restore->cluster);
+
+	if (control == NULL || control->begin.before.index != 0 ||
+	    restore->choice.origins[control->backup].has_limits)
+		return true;
+	for (uint32_t l = 0; config != NULL && l < config->log_count; l++) {
+		const struct qr_log_settings *own = &config->logs[l].settings;
+
+		if (group - config->logs[l].first_group < config->logs[l].partitions)
+			return (own->retention_bytes | own->retention_age_ms | own->compaction) !=
+			       0;
+	}
+	return group < QR_CREATED_FIRST;
+}
+
+/**
+ * True if the log ends after the roster or control log that has its settings. No file shows whether
+ * a retention was raised in between, and the earlier one would delete what that has kept.
+ */
+static bool has_stale_settings(const struct restore *restore, const struct copy *copy)
+{
+	const struct copy *control = tool_restore_find_copy(restore, 0);
+	uint64_t time_ns = qr_earlier(copy->end.time_ns, restore->begun_ns[copy->backup]);
+
+	for (uint32_t b = 0; restore->layout.has_roster && b < restore->backup_count; b++) {
+		if (restore->choice.origins[b].has_history && restore->begun_ns[b] >= time_ns)
+			return false;
+	}
+	if (!restore->layout.has_roster &&
+	    (control == NULL || control->backup == copy->backup ||
+	     control->chosen->proven_ns >= time_ns ||
+	     is_quorum(control, find_vouchers(restore, control, time_ns))))
+		return false;
+	return copy != control && !copy->is_discarded &&
+	       may_have_limit(restore, control, copy->group);
 }
 
 void tool_ends_decide(struct restore *restore)
@@ -92,6 +133,13 @@ void tool_ends_decide(struct restore *restore)
 		QR_ASSERT(log->group == copy->group);
 		decide(restore, copy, log);
 		log->is_complete = is_quorum(copy, find_vouchers(restore, copy, newest_ns));
+		if (restore->backup_count > 1 && has_stale_settings(restore, copy)) {
+			(void)printf(
+				"group %u: MAY LOSE RECORDS: its settings come from an earlier "
+				"backup, which undoes a later raise of its retention\n",
+				copy->group);
+			restore->stale_groups++;
+		}
 	}
 }
 

@@ -64,6 +64,7 @@ struct restore {
 	uint32_t missing_logs;		   /* of which the source has nothing */
 	uint32_t outdated_groups;	   /* of which the survivors' archive has more */
 	uint32_t short_groups;		   /* that have a doubt */
+	uint32_t stale_groups;		   /* whose settings are older than their records */
 	uint32_t lacking_groups;	   /* whose offloaded records the backups lack */
 	struct store_directory *directory; /* NULL: nothing is written */
 	uint64_t cluster;		   /* that the directory will belong to */

@@ -270,6 +270,9 @@ enum qr_error tool_losses_judge(struct restore *restore)
 	} else if (restore->short_groups != 0 && restore->options->members == 0) {
 		refusal = "the backups may lack acknowledged records of those groups: add the "
 			  "backups of their other members, or accept the loss with --incomplete";
+	} else if (restore->stale_groups != 0) {
+		refusal = "those groups are newer than their settings: add a later backup of the "
+			  "control log, leave out older files, or accept that with --incomplete";
 	} else if (is_cut_for_incomplete(restore)) {
 		refusal = "the archive lacks the end of a deleted log, so other logs would lose "
 			  "records too: choose a time after its deletion, or accept that with "
