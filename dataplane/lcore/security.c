@@ -92,6 +92,12 @@ static enum qr_error remember(struct dp_host *host, struct dp_problem *problem)
 	return QR_OK;
 }
 
+/** Tickets are numbered from the time of the latest restore (docs/formats/control.md#identity). */
+static uint64_t restored_floor(const struct qr_history *history)
+{
+	return history->origin != 0 ? history->begun_ns / QR_MS : 0;
+}
+
 static const struct dp_security *next_version(struct dp_host *host)
 {
 	struct dp_security *next = &host->security->published[++host->security->version % 2];
@@ -103,7 +109,7 @@ static const struct dp_security *next_version(struct dp_host *host)
 	next->certificate_expiry_s = host->security->certificate_expiry_s;
 	next->policy.mode = dp_host_mode(host);
 	if (is_untold(host))
-		next->policy.floor = 0;
+		next->policy.floor = restored_floor(&host->published->history);
 	next->seals_to_peers = host->security->began_untold && host->security->began_with_key &&
 			       next->ring.count != 0;
 	QR_ASSERT(next->ring.count != 0 || next->policy.mode == SEAL_MODE_OFF);
@@ -112,11 +118,21 @@ static const struct dp_security *next_version(struct dp_host *host)
 
 void dp_host_begin_security(struct dp_host *host)
 {
+	const struct qr_history *history = &host->published->history;
+	struct dp_host_security *security = host->security;
 	struct dp_problem ignored; /* a full disk does not keep a node from starting */
 
+	/* Until a daemon tells the policy, the node only has the one that a restore has written. */
+	if (host->process->config.control_nodes != 0 &&
+	    security->told.floor < restored_floor(history) &&
+	    (security->stored.serial == 0 || qr_history_is_open(history))) {
+		security->told.floor = security->remembered.floor = restored_floor(history);
+		if (security->stored.serial != 0)
+			(void)remember(host, &ignored);
+	}
 	if (host->process->keys.ring.count == 0)
 		return;
-	host->security->began_with_key = true;
+	security->began_with_key = true;
 	host->published->security = next_version(host);
 	if (is_untold(host) && host->process->config.security_mode != SEAL_MODE_REQUIRED) {
 		dp_warn("node %u was restored without its security mode, and requires credentials "
@@ -125,7 +141,7 @@ void dp_host_begin_security(struct dp_host *host)
 			host->node, host->process->config.security_key);
 	}
 	/* By this file a later start knows that a missing key is not to be made anew. */
-	if (host->security->stored.serial == 0 && !is_untold(host) &&
+	if (security->stored.serial == 0 && !is_untold(host) &&
 	    host->process->config.security_mode != SEAL_MODE_OFF)
 		(void)remember(host, &ignored);
 }

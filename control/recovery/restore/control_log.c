@@ -35,6 +35,7 @@ struct job {
 	struct store_directory aside;
 	struct qr_history history;
 	struct store_roster roster;
+	struct store_policy policy;
 	struct restore restore;
 	uint64_t chain; /* of the new log */
 	struct store_problem problem;
@@ -50,14 +51,14 @@ static enum qr_error fail(struct job *job, const char *what)
 /** A node that awaits its mode requires credentials if it has a key, and so must the new log. */
 static enum qr_error read_mode(struct job *job)
 {
-	static struct store_policy policy;
 	enum seal_mode *mode = &job->restore.decree.mode;
-	enum qr_error error = store_policy_read(job->node.fd, &policy, &job->problem);
+	enum qr_error error = store_policy_read(job->node.fd, &job->policy, &job->problem);
 
-	policy.text[strcspn(policy.text, " ")] = '\0';
+	job->policy.text[strcspn(job->policy.text, " ")] = '\0';
 	if (error == QR_OK &&
-	    (policy.serial != 0 ? !seal_mode_read(policy.text, mode)
-				: job->options->has_key && store_policy_is_awaited(job->node.fd))) {
+	    (job->policy.serial != 0
+		     ? !seal_mode_read(job->policy.text, mode)
+		     : job->options->has_key && store_policy_is_awaited(job->node.fd))) {
 		*mode = SEAL_MODE_REQUIRED;
 		if (job->options->check)
 			(void)printf("This node does not know the security mode, so the cluster "
@@ -254,6 +255,17 @@ static enum qr_error write_lost_replica(struct job *job)
 				     &job->problem);
 }
 
+/** New tickets count from the time of `cluster.restore`. An awaited mode stays awaited. */
+static enum qr_error void_tickets(struct job *job)
+{
+	if (job->policy.serial == 0 &&
+	    (!job->options->has_key || store_policy_is_awaited(job->node.fd)))
+		return QR_OK;
+	(void)snprintf(job->policy.text, sizeof(job->policy.text), "%s %" PRIu64,
+		       seal_mode_name(job->restore.decree.mode), tool_wall_ns() / QR_MS);
+	return store_policy_save(&job->node, &job->policy, &job->problem);
+}
+
 static enum qr_error exchange_logs(struct job *job)
 {
 	char name[STORE_NAME_BYTES];
@@ -283,6 +295,8 @@ static enum qr_error replace(struct job *job)
 	error = job->aside.fd >= 0 ? read_node(job) : fail(job, options->output);
 	if (error == QR_OK)
 		error = options->members != 0 ? prepare_node(job) : write_lost_replica(job);
+	if (error == QR_OK)
+		error = void_tickets(job);
 	if (error == QR_OK)
 		error = exchange_logs(job);
 	if (error == QR_OK && options->members != 0) {
