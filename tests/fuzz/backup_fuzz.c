@@ -4,9 +4,12 @@
  * what a log can be: dense, in its strides, counted, and with every checksum right.
  *
  * The same steps change a backup with frames. The tool's reader must yield the original, or fail.
+ *
+ * The bytes are also a snapshot's state, from which a restore reads terms, sessions and members.
  */
 #include "consensus/base/assert.h"
 #include "control/recovery/backup/input.h"
+#include "control/recovery/backup/members.h"
 #include "control/recovery/backup/run.h"
 #include "storage/format/put.h"
 #include "storage/format/roster.h"
@@ -14,6 +17,7 @@
 #include "tests/unit/storage/backup_sample.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -303,11 +307,54 @@ static void change_packed(const uint8_t *data, size_t size_bytes)
 	(void)read_packed();
 }
 
+/* ---- a snapshot's state ---- */
+
+#define RUN_BYTES 16
+
+/** The term of the last run that begins at or before `index`, by other means than the reader's. */
+static qr_term look_up_term(const uint8_t *state, size_t size_bytes, qr_index index)
+{
+	uint32_t count = 0;
+	uint64_t run[2];
+
+	if (size_bytes >= sizeof(count))
+		memcpy(&count, state, sizeof(count));
+	if (sizeof(count) + (size_t)count * RUN_BYTES > size_bytes)
+		return 0;
+	while (count-- > 0) {
+		memcpy(run, state + sizeof(count) + (size_t)count * RUN_BYTES, sizeof(run));
+		if (run[0] <= index)
+			return run[1];
+	}
+	return 0;
+}
+
+/** The allocation ends with the state, so a sanitizer sees any read beyond it. */
+static void read_state(const uint8_t *state, size_t size_bytes)
+{
+	static const qr_index indexes[] = {0, 1, 7, UINT32_MAX, UINT64_MAX};
+	const struct store_snapshot snapshot = {.state_bytes = (uint32_t)size_bytes};
+	uint8_t *bytes = calloc(1, STORE_SNAPSHOT_HEADER_BYTES + size_bytes);
+	struct qr_configuration configuration = {0};
+
+	QR_ASSERT(bytes != NULL);
+	memcpy(bytes + STORE_SNAPSHOT_HEADER_BYTES, state, size_bytes);
+	for (size_t i = 0; i < sizeof(indexes) / sizeof(indexes[0]); i++) {
+		QR_ASSERT(tool_members_read_term(&snapshot, bytes, indexes[i]) ==
+			  look_up_term(state, size_bytes, indexes[i]));
+	}
+	(void)tool_members_read_snapshot(&configuration, &snapshot, bytes);
+	QR_ASSERT(qr_configuration_members(&configuration) == 0 ||
+		  qr_configuration_is_valid(&configuration));
+	free(bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
 	size_t raw_bytes = size_bytes < sizeof(sample.bytes) ? size_bytes : sizeof(sample.bytes);
 	bool same;
 
+	read_state(data, size_bytes);
 	memset(sample.bytes, 0, sizeof(sample.bytes));
 	memcpy(sample.bytes, data, raw_bytes);
 	(void)parse(sample.bytes, qr_blocks_for(raw_bytes));
