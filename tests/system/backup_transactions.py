@@ -232,7 +232,7 @@ def dry_run():
     nodes.stop()
     shutil.rmtree(f"{nodes.data(1)}/group-00000002")
     path = f"{nodes.directory}/backup"
-    nodes.quorate_log("backup", nodes.data(1), "-o", path)
+    nodes.quorate_log("backup", nodes.data(1), "--incomplete", "-o", path)
     check("groups that no backup has" in nodes.quorate_log("restore", "--check", path, status=1), "the check does not foresee the refusal")
     for mode in ("--dry-run", "--yes"):
       refused = nodes.quorate("recover", "--node", "1", path, mode, "--incomplete", check=False)
