@@ -15,7 +15,7 @@ import controld
 import restoring
 from cluster import wait_for
 from keys import serves_strangers
-from recover import append, halt, read, recover
+from recover import append, halt, read, recover, recover_together
 from tap import check, equal
 
 INCOMPLETE = 3  # the status of a backup that lacks other nodes' logs
@@ -214,6 +214,20 @@ def test_survivor_without_logs():
     equal([read(nodes, log) for log in ("demo", "moved", "elsewhere", "orders")], [["new"], ["new"], ["new"], ["old", "new"]], "the logs")
 
 
+def test_without_hard_state():
+  """A log that two of three replicas cannot vote in continues with all nodes as survivors"""
+  with running(logs=LOGS) as nodes:
+    append(nodes, "demo", "kept")
+    nodes.wait_converged()
+    halt(nodes, nodes.daemons, 1, 2, 3)
+    for node in (1, 2):
+      state = pathlib.Path(nodes.data(node), "group-00000001", "state")
+      state.write_bytes(b"\xff" * state.stat().st_size)
+    recover_together(nodes, dict.fromkeys(nodes.nodes, ("--survivors", "1,2,3", "--up-to-damage", "--yes")))
+    nodes.start()
+    equal(read(nodes, "demo"), ["kept"], "the log")
+
+
 def test_empty_founders():
   """The founders of a configured log return empty, and do not begin it again beside a survivor that its section does not name"""
   with running(control="3", logs=("demo:replicas=1-2",)) as nodes:
@@ -303,4 +317,4 @@ def test_mode_of_the_machine():
 if __name__ == "__main__":
   tap.run([test_without_daemons, test_sections, test_sections_without_configuration,
            test_roster_ahead, test_histories_without_layouts, test_survivor_without_logs,
-           test_empty_founders, test_control_log_elsewhere, test_mode, test_mode_of_the_machine])
+           test_without_hard_state, test_empty_founders, test_control_log_elsewhere, test_mode, test_mode_of_the_machine])

@@ -311,8 +311,6 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group, const c
 	qr_nodes missing = (before->voters | before->voters_outgoing) & ~vouchers;
 	char text[NODES_TEXT_BYTES];
 
-	if (decree->control != NULL)
-		return;
 	if (chosen->end.index == 0) {
 		(void)printf("group %u: %sNO ENTRY OF IT IS LEFT: its records were lost with the "
 			     "nodes. It starts empty with its original replicas, and gets no "

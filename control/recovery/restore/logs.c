@@ -338,9 +338,18 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 			       const struct dp_cut_log *log)
 {
 	struct tool_restored *restored = &copy->restored;
-	enum qr_error error = tool_restored_end(restored, &copy->end);
 	char name[TOOL_NAME_BYTES];
+	enum qr_error error;
 
+	tool_names_find(&restore->names, copy->group, name);
+	if (restore->options->members != 0 && restore->options->archive == NULL &&
+	    !tool_hosts_is_missing(restore, copy->group)) {
+		tool_decree_print(&restore->decree, copy->group, name, copy->vouchers,
+				  log->cut.cause != DP_CUT_NONE);
+	}
+	if (restore->directory == NULL)
+		return QR_OK;
+	error = tool_restored_end(restored, &copy->end);
 	if (restored->kept < copy->begin.start.offset) {
 		(void)printf("group %u: the records before offset %llu stay in the archive\n",
 			     copy->group, (unsigned long long)copy->begin.start.offset);
@@ -348,12 +357,6 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 	if (restore->options->archive != NULL)
 		return wrote(restore, copy, error);
 	restore->mark += restored->chain;
-	tool_names_find(&restore->names, copy->group, name);
-	if (error == QR_OK && restored->decree != NULL &&
-	    !tool_hosts_is_missing(restore, copy->group)) {
-		tool_decree_print(restored->decree, copy->group, name, copy->vouchers,
-				  log->cut.cause != DP_CUT_NONE);
-	}
 	restore->fingerprint ^=
 		qr_crc32c(copy->group, (const uint8_t *)&restored->chain, sizeof(restored->chain));
 	return wrote(restore, copy, error);
@@ -417,7 +420,7 @@ enum qr_error tool_restore_logs(struct restore *restore, const char *folder)
 	}
 	for (struct copy *copy = restore->copies; copy != restore->copies + restore->count;
 	     copy++) {
-		if (error == QR_OK && restore->directory != NULL && !copy->is_discarded)
+		if (error == QR_OK && !copy->is_discarded)
 			error = end_group(restore, copy, dp_cut_find_log(cut, copy->group));
 		tool_restored_close(&copy->restored);
 	}

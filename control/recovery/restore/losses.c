@@ -246,8 +246,16 @@ enum qr_error tool_losses_judge(struct restore *restore)
 	qr_nodes unknown = find_unknown_members(restore);
 	const char *refusal = NULL;
 
-	if (restore->options->members == 0) /* else the decree names the loss */
+	if (restore->options->members == 0) { /* else the decree names the loss */
 		print_doubts(restore);
+	} else if (restore->options->survivor == NULL && !restore->is_copy) {
+		(void)printf(
+			"ALL OTHER NODES ARE ABANDONED: stop them first. One that reaches no "
+			"restored node may acknowledge records that the cluster will lack. On each "
+			"machine that returns, 'quorate recover --survivors' names those.\n"
+			"Offsets and fencing epochs beyond the restored ends will be given out "
+			"again: reset what other systems have stored of them.\n");
+	}
 	if (unknown != 0) {
 		return store_problem_set(
 			&restore->problem, QR_CONFIG,
