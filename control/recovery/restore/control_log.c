@@ -237,8 +237,17 @@ static enum qr_error write_mark(struct job *job)
 
 static enum qr_error prepare_node(struct job *job)
 {
-	enum qr_error error = write_log(job);
+	static struct tool_directory directory;
+	struct tool_replica old;
+	enum qr_error error;
 
+	directory.path = job->options->operands[0];
+	directory.directory = job->node;
+	if (tool_replica_look(&directory, CONTROL_GROUP, &old, &job->problem) == QR_OK) {
+		job->restore.decree.term = old.slot.state.term;
+		tool_replica_close(&old);
+	}
+	error = write_log(job);
 	/* The decree is a record of this release, so the cluster cannot go back. */
 	if (error == QR_OK)
 		error = store_level_save(&job->node, WIRE_LEVEL_NEWEST, &job->problem);

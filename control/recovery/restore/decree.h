@@ -23,6 +23,7 @@ struct tool_decree {
 	/* Only for `quorate recover --control-log`, whose voters are all of `nodes`: */
 	const struct tool_options *control;
 	enum seal_mode mode; /* the node's */
+	qr_term term;	     /* of the node's old replica; 0: unknown */
 };
 
 /**
