@@ -132,5 +132,21 @@ def test_control_log_diverged():
       equal(nodes.quorate("read", f"on{node}", "--timeout", "5").stdout, b"kept\n", f"the log on node {node}")
 
 
+def test_removed_founder():
+  """The status names a lost control log, and does not wait for a founder that was removed"""
+  with running("1-3", nodes=4, logs=()) as (nodes, daemons):
+    nodes.quorate("node", "drain", "1", "--yes")
+    daemons.kill(1)
+    nodes.kill(1)
+    nodes.quorate("node", "remove", "1")
+    wait_for(lambda: "node 1" not in status(nodes), PATIENCE_S, "the nodes know of the removal")
+    daemons.close()
+    nodes.stop()
+    for node in (2, 3, 4):
+      shutil.rmtree(f"{nodes.data(node)}/group-00000000")
+    nodes.start(2, 3, 4)
+    wait_for(lambda: "quorate recover --control-log" in status(nodes), 20, "the status names the recovery")
+
+
 if __name__ == "__main__":
-  tap.run([test_moved_logs, test_holder_is_awaited, test_control_log, test_control_log_diverged])
+  tap.run([test_moved_logs, test_holder_is_awaited, test_control_log, test_removed_founder, test_control_log_diverged])

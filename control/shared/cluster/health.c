@@ -394,9 +394,12 @@ static void report_lone_loss(const struct wire_partition *partition, qr_node nod
 static bool is_control_log_lost(const struct ctl_cluster *cluster)
 {
 	const struct qr_configuration *members = ctl_cluster_members(cluster, 0);
-	qr_nodes away = ~ctl_cluster_answering(cluster);
+	qr_nodes away = 0; /* An empty replica names the founders, even those that were removed. */
 	bool has_lost = false;
 
+	for (uint32_t i = 0; i < cluster->member_count; i++)
+		away |= qr_nodes_of(cluster->members[i].endpoint.node);
+	away &= ~ctl_cluster_answering(cluster);
 	CTL_FOR_REPLICAS (replica, cluster, 0) {
 		if (replica->group.last != 0 || replica->group.condition == QR_BUSY)
 			return false;
