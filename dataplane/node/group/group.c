@@ -89,8 +89,9 @@ bool dp_group_has_deleted(const struct dp_group *group, qr_offset offset)
 
 enum qr_error dp_group_refusal(const struct dp_group *group)
 {
+	/* A client would blame its own settings for QR_CONFIG, and try no other replica. */
 	if (group->phase == DP_PHASE_DAMAGED)
-		return group->damage;
+		return group->damage == QR_CONFIG ? QR_NO_QUORUM : group->damage;
 	/* Recovery lacks an entry that no other member could supply so far. */
 	if (group->awaits_repair && group->loss.lost_index == store_log_last(group->log) + 1)
 		return QR_CORRUPT;
@@ -103,6 +104,8 @@ enum qr_error dp_group_condition(const struct dp_group *group)
 {
 	enum qr_error condition;
 
+	if (group->phase == DP_PHASE_DAMAGED)
+		return group->damage;
 	if (group->phase != DP_PHASE_RUNNING)
 		return group->phase == DP_PHASE_LOST ? QR_CORRUPT : dp_group_refusal(group);
 	condition = store_log_condition(group->log);
@@ -119,7 +122,7 @@ enum qr_error dp_group_condition(const struct dp_group *group)
 enum qr_error dp_group_leader_refusal(const struct dp_group *group)
 {
 	if (group->phase == DP_PHASE_DAMAGED)
-		return group->damage;
+		return dp_group_refusal(group);
 	return dp_group_is_leader(group) ? QR_OK : QR_NOT_LEADER;
 }
 

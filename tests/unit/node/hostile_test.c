@@ -3,6 +3,7 @@
  * tests/fuzz/node_fuzz.c and is told here as a story. Datagrams, checksums, places and chains are
  * right; what they say is not. The node counts it, keeps nothing of it, and goes on.
  */
+#include "dataplane/node/group/life.h"
 #include "storage/engine/internal.h"
 #include "tests/fuzz/node_forge.h"
 #include "tests/fuzz/node_peer.h"
@@ -218,7 +219,9 @@ static void a_configuration_that_is_another_is_refused(void **state)
 	rig_restart(rig, &snapshot, 0);
 	rig_drain(rig);
 	assert_int_equal(group()->phase, DP_PHASE_DAMAGED);
-	assert_int_equal(group()->damage, QR_CONFIG);
+	assert_int_equal(dp_group_condition(group()), QR_CONFIG);
+	assert_int_equal(dp_group_refusal(group()), QR_NO_QUORUM);
+	assert_int_equal(dp_group_leader_refusal(group()), QR_NO_QUORUM);
 }
 
 /** Entries that say nothing of what is committed, though the leader commits them. */
