@@ -66,11 +66,11 @@ uint8_t store_level_load(const struct store_directory *directory)
 }
 
 void tool_layout_encode(const struct tool_directory *directory, tool_layout_filter *is_wanted,
-			const void *context, struct archive_buffer *out)
+			const void *context, bool has_all_groups, struct archive_buffer *out)
 {
 	uint8_t block[STORE_BACKUP_BLOCK_BYTES];
 
-	(void)is_wanted, (void)context;
+	(void)is_wanted, (void)context, (void)has_all_groups;
 	store_backup_layout_encode(
 		block, &(struct store_backup_layout){.cluster = directory->identity.cluster});
 	archive_buffer_add(out, block, sizeof(block));
