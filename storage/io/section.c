@@ -196,7 +196,7 @@ static bool keeps_all(const struct store_section_check *check, const struct stor
 {
 	struct qr_log_settings wanted = *log->settings;
 	struct qr_log_settings in_force;
-	bool is_kept = true;
+	uint64_t printed = 0; /* bit n: row n */
 
 	if (!store_section_find_settings(check->text, log->first_group, &in_force))
 		return true;
@@ -211,18 +211,19 @@ static bool keeps_all(const struct store_section_check *check, const struct stor
 		uint64_t value = in_force.values[named];
 		char number[sizeof("18446744073709551615ms")];
 
-		if (keeps(&wanted, s) >= keeps(&in_force, s))
+		if (keeps(&wanted, s) >= keeps(&in_force, s) || (printed >> named & 1) != 0)
 			continue;
+		printed |= (uint64_t)1 << named;
 		(void)snprintf(number, sizeof(number), "%" PRIu64 "%s", value,
 			       value == 0 || named == QR_ROW_retention_bytes ? "" : "ms");
-		is_kept = refuse(
-			check,
-			"[log %s] WOULD DELETE RECORDS that the cluster kept. It had %s = %s",
-			log->name, setting->key,
-			setting->words != NULL ? setting->words[qr_earlier(value, setting->max)]
-					       : number);
+		(void)refuse(check,
+			     "[log %s] WOULD DELETE RECORDS that the cluster kept. It had %s = %s",
+			     log->name, setting->key,
+			     setting->words != NULL
+				     ? setting->words[qr_earlier(value, setting->max)]
+				     : number);
 	}
-	return is_kept;
+	return printed == 0;
 }
 
 bool store_section_check_settings(const struct store_section_check *check,

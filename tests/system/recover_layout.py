@@ -6,6 +6,7 @@ import glob
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import time
@@ -124,6 +125,37 @@ def test_sections():
     equal(start_check(edited(nodes, *lower))[0], 0, "the status for a lower retention after the first start")
     recover(nodes, 1, file, "--yes", "--incomplete", *edited(nodes, ("64M", "2M")))
     equal([start_check(edited(nodes, ("64M", size)))[0] != 0 for size in ("2M", "1M")], [False, True], "the refusals after a lower retention was accepted")
+
+
+def test_files_that_hide_logs():
+  """A file under which a restored log would not open, or would be absent, is refused with the old values"""
+  with tap.small_cluster({"storage": {"segment": "8M", "stride": "2M", "window": "8M"}},
+                         nodes=2, logs=("demo:replicas=1", "other:replicas=1,partitions=2")) as nodes:
+    nodes.start()
+    append(nodes, "demo", "kept")
+    for partition in range(2):
+      append(nodes, f"other/{partition}", "kept")
+    wait_for(lambda: b"other" in pathlib.Path(nodes.data(1), "sections").read_bytes(), 60, "node 1 records its sections")
+    wait_for(lambda: os.path.exists(f"{nodes.data(1)}/formats"), 60, "node 1 confirms its level")
+    file, nameless = back_up(nodes, 1, "first"), back_up_without_layout(nodes)
+    nodes.stop()
+    for old, new, text in (("segment = 8M", "segment = 16M", "It had segment = 8192K"), ("stride = 2M", "stride = 4M", "and stride = 2048K"),
+                           ("replicas = 1", "replicas = 1,2", "[log demo] has changed. It had replicas = 1\n")):
+      check(text in (said := recover(nodes, 1, file, "--yes", "--incomplete", *edited(nodes, (old, new)), status=1)), said)
+    said = recover(nodes, 1, file, "--dry-run", *edited(nodes, ("[log demo]", "[log demo]\ncompaction = on")), status=1)
+    equal(said.count("It had compaction = off"), 1, said)
+    section = re.search(r"\[log other\][^[]*", pathlib.Path(nodes.config).read_text())[0]
+    for pair in ((section, ""), ("partitions = 2", "partitions = 1")):
+      options = edited(nodes, pair)
+      check("[log other] WOULD NOT BE SERVED in full. It had partitions = 2" in (said := recover(nodes, 1, file, "--yes", *options, status=1)), said)
+      check("WOULD NOT BE SERVED" in (said := recover(nodes, 1, nameless, "--dry-run", *options, status=1)), said)
+      recover(nodes, 1, file, "--dry-run", "--incomplete", *options)
+    pathlib.Path(nodes.config).write_text(pathlib.Path(nodes.config).read_text().replace(section, ""))
+    nodes.start()
+    wait_for(lambda: b" 1 other" in pathlib.Path(nodes.data(1), "sections").read_bytes(), 60, "node 1 records the removal")
+    recover_options = (back_up(nodes, 1, "removed"), "--dry-run")
+    nodes.stop()
+    recover(nodes, 1, *recover_options)  # The cluster itself ran without that section.
 
 
 def test_sections_without_configuration():
@@ -315,6 +347,6 @@ def test_mode_of_the_machine():
 
 
 if __name__ == "__main__":
-  tap.run([test_without_daemons, test_sections, test_sections_without_configuration,
+  tap.run([test_without_daemons, test_sections, test_files_that_hide_logs, test_sections_without_configuration,
            test_roster_ahead, test_histories_without_layouts, test_survivor_without_logs,
            test_without_hard_state, test_empty_founders, test_control_log_elsewhere, test_mode, test_mode_of_the_machine])

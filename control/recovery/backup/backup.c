@@ -340,7 +340,7 @@ static const char *const shortfalls[] = {
 	[TOOL_SHORT_NO_MEMBER] = "the node is no member of this log: back up a member too",
 	[TOOL_SHORT_LOST] = "the node has lost entries of this log: back up another node, or "
 			    "save what is left with --majority-lost",
-	[TOOL_SHORT_BEHIND] = "other nodes have later records: back up one that is up to date",
+	[TOOL_SHORT_BEHIND] = "other nodes have later records, or had them: back up another one",
 };
 
 static void print_copies(const struct tool_options *options)

@@ -332,8 +332,8 @@ void tool_decree_print(const struct tool_decree *decree, qr_group group, const c
 			"is lost%s\n",
 			is_cut ? ", except by the cut" : "");
 	} else if (vouchers == 0) {
-		(void)printf("the newest records may be missing: its replicas were damaged or "
-			     "incomplete, or were backed up without --majority-lost\n");
+		(void)printf("the newest records may be missing: its replicas were damaged, "
+			     "incomplete or older copies, or 'backup' had no --majority-lost\n");
 	} else {
 		(void)printf("what only %s had is lost, acknowledged or not\n", text);
 	}

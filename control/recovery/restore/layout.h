@@ -42,8 +42,7 @@ void tool_layout_remove(int folder);
 bool tool_sections_has_node_file(const struct restore *restore);
 /**
  * Judge that configuration as the node will. This changes nothing but `restore->problem`.
- * Errors: QR_CONFIG  a section has moved or was replaced; QR_CONFLICT  one keeps less, without
- *         --incomplete.
+ * Errors: QR_CONFIG  a log would not open, be absent, get other records, or keep less.
  */
 QR_MUST_USE enum qr_error tool_sections_check_file(struct restore *restore);
 /** Write the file `sections`. Errors: QR_IO. */

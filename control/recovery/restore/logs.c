@@ -83,6 +83,10 @@ static enum qr_error begin_group(struct restore *restore, struct store_backup_gr
 		copy->begin = *group;
 		copy->end.blocks = 0;
 		copy->latest = qr_configuration_members(&group->configuration);
+		/* Another cluster's file may lack the founders, so new members claim none. */
+		if (options->members != 0 && group->group < QR_CREATED_FIRST &&
+		    restore->cluster != group->cluster)
+			copy->begin.configuration = (struct qr_configuration){0};
 		copy->kept = tool_kept_begin(group);
 		/* A backup outlives the archive's window, so its own records never rely on that. */
 		copy->restored.first_voided =
@@ -349,6 +353,7 @@ static enum qr_error end_group(struct restore *restore, struct copy *copy,
 	}
 	if (restore->directory == NULL)
 		return QR_OK;
+	restored->group.configuration = copy->begin.configuration;
 	error = tool_restored_end(restored, &copy->end);
 	if (restored->kept < copy->begin.start.offset) {
 		(void)printf("group %u: the records before offset %llu stay in the archive\n",

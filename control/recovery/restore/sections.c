@@ -2,6 +2,7 @@
  * The [log] sections of a restore's source. They go into the new directory, whose node then refuses
  * a configuration that contradicts them, or that keeps less (dataplane/quorated/sections.c). If the
  * restore has that configuration, it applies the same rules first, while nothing is replaced yet.
+ * It also refuses one under which a restored log would not open, or would not be served.
  */
 #include "control/recovery/restore/internal.h"
 
@@ -76,12 +77,83 @@ static void refuse(const void *context, const char *reason)
 	(void)printf("%s\n", reason);
 }
 
+/** A row that commands have changed names the founders itself, so the file does not matter. */
+static bool keeps_founders(const struct restore *restore, const struct dp_log_config *log)
+{
+	for (qr_group group = log->first_group; group - log->first_group < log->partitions;
+	     group++) {
+		const struct copy *copy = tool_restore_find_copy(restore, group);
+		const struct store_roster_log *row =
+			store_roster_log_of(&restore->layout.roster, group);
+		qr_nodes founders = copy != NULL ? copy->begin.configuration.voters : 0;
+
+		if (founders == 0 || founders == log->replicas || copy->end.last.index == 0 ||
+		    (restore->layout.has_roster && row != NULL && !row->follows_file))
+			continue;
+		(void)(group == 0 ? printf("[control] has changed. It had nodes = ")
+				  : printf("[log %s] has changed. It had replicas = ", log->name));
+		for (const char *comma = ""; founders != 0; comma = ",")
+			(void)printf("%s%u", comma, qr_nodes_take(&founders));
+		(void)putchar('\n');
+		return false;
+	}
+	return true;
+}
+
+/** Print the settings under which a log would not open (storage/engine/recover_slots.c). */
+static bool opens_all_logs(const struct restore *restore, const struct dp_config *config)
+{
+	bool opens = keeps_founders(restore, &config->control);
+
+	for (uint32_t c = 0; opens && c < restore->count; c++) {
+		const struct store_geometry *had = &restore->copies[c].begin.geometry;
+
+		if (restore->copies[c].end.last.index == 0 ||
+		    (had->segment_blocks == qr_blocks_for(config->segment_bytes) &&
+		     had->stride_blocks == qr_blocks_for(config->stride_bytes)))
+			continue;
+		(void)printf("[storage] has changed. It had segment = %uK and stride = %uK\n",
+			     had->segment_blocks * (QR_BLOCK_BYTES >> 10),
+			     had->stride_blocks * (QR_BLOCK_BYTES >> 10));
+		opens = false;
+	}
+	for (uint32_t l = 0; l < config->log_count; l++)
+		opens &= keeps_founders(restore, &config->logs[l]);
+	return opens;
+}
+
+/** Print the restored logs that lie beyond the file's last section. A node ignores those. */
+static bool serves_all_logs(const struct restore *restore, const struct store_section_check *check)
+{
+	const struct store_section_log *last = check->logs + qr_later(check->log_count, 1) - 1;
+	qr_group end = check->log_count != 0 ? last->first_group + last->partitions : 1;
+	struct store_section row = {.first_group = end, .end_group = QR_CREATED_FIRST};
+	bool serves = true;
+
+	/* Survivors keep the file that they ran with. */
+	if (check->text[0] == '\0' && restore->options->survivor == NULL &&
+	    store_section_has_files(check, &row, end, QR_CREATED_FIRST)) {
+		(void)printf("Groups from %u on have no section, and WOULD NOT BE SERVED\n", end);
+		return false;
+	}
+	for (const char *text = check->text; store_section_next(&text, &row);) {
+		/* Without a layout, print_sections calls every section removed. */
+		if ((row.is_removed && restore->layout.sections.size_bytes != 0) ||
+		    !store_section_has_files(check, &row, end, QR_CREATED_FIRST))
+			continue;
+		(void)printf("[log %s] WOULD NOT BE SERVED in full. It had partitions = %u\n",
+			     row.name, row.end_group - row.first_group);
+		serves = false;
+	}
+	return serves;
+}
+
 enum qr_error tool_sections_check_file(struct restore *restore)
 {
 	const struct dp_config *config = find_config(restore);
 	struct store_section_log logs[DP_CONFIG_LOGS_MAX];
 	struct store_section_check check = {.logs = logs, .context = restore, has_files, refuse};
-	enum qr_error error = QR_OK;
+	const char *refusal = NULL;
 	struct archive_buffer text;
 
 	if (config == NULL)
@@ -101,18 +173,21 @@ enum qr_error tool_sections_check_file(struct restore *restore)
 	archive_buffer_add(&text, "", 1);
 	check.text = (const char *)text.data;
 	if (!store_section_check_places(&check)) {
-		error = store_problem_set(
-			&restore->problem, QR_CONFIG,
-			"the node would refuse these [log] sections: correct the configuration");
+		refusal = "the node would refuse these [log] sections: correct the configuration";
+	} else if (!opens_all_logs(restore, config)) {
+		refusal =
+			"the restored logs would not open: put those values into the configuration";
+	} else if (!serves_all_logs(restore, &check) && !restore->options->incomplete) {
+		refusal = "the configuration lacks restored logs: add their sections at its end, "
+			  "in this order, or give those logs up with --incomplete";
 	} else if (!store_section_check_settings(&check, &restore->layout.roster) &&
 		   !restore->options->incomplete) {
-		error = store_problem_set(
-			&restore->problem, QR_CONFLICT,
-			"the configuration keeps less than the cluster did: put those "
-			"values into it, or give the records up with --incomplete");
+		refusal = "the configuration keeps less than the cluster did: put those values "
+			  "into it, or give the records up with --incomplete";
 	}
 	archive_buffer_fini(&text);
-	return error;
+	return refusal != NULL ? store_problem_set(&restore->problem, QR_CONFIG, "%s", refusal)
+			       : QR_OK;
 }
 
 /** The operator has seen and accepted these settings, so they replace those of the source. */
