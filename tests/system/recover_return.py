@@ -72,6 +72,12 @@ def test_return_before_the_survivor(nodes):
   nodes.quorate("append", "demo", "--key", "k", input=b"old 2\n")
   append(nodes, "trimmed", "old")
   append(nodes, "solo", "old")
+  nodes.daemons.start(2, 3)
+  nodes.daemons.wait_ready(2, 3)
+  nodes.quorate("log", "create", "ghost", "--nodes", "2,3")
+  append(nodes, "ghost", "old")
+  for node in (2, 3):
+    nodes.daemons.kill(node)
   for node in (2, 3):
     nodes.wait_caught_up(node)
   check("node 2 runs" in (said := recover(nodes, 1, *SURVIVORS, "--dry-run", status=1)), said)
@@ -106,7 +112,12 @@ def test_records_are_named(nodes):
   equal(named.pop("demo/0"), "THE CLUSTER LACKS offsets 3 to 4", said)
   check(re.fullmatch("THE CLUSTER LACKS offsets 0 to 3, roughly.*", named.pop("trimmed/0")), said)
   check(named.pop("solo/0").endswith("offsets 0 to 0"), said)
+  equal(named.pop("ghost/0"), "THE CLUSTER LACKS offsets 0 to 0", said)
   equal(named, {}, "the other logs")
+  nodes.first_change = re.search(r"_control: THE CLUSTER LACKS offsets (\d+)", said)[1]
+  again = recover(nodes, 3, *SURVIVORS, "--yes")
+  check("empty already" in again and re.findall(r"are in (.*)\.", again) == [nodes.aside], again)
+  equal(findings(again), findings(said), "the findings of a repeat")
   nodes.quorate("backup", nodes.data(1), "--incomplete", "-o", file := f"{nodes.directory}/new.backup")
   said = recover(nodes, 2, file, "--dry-run", "--incomplete")
   equal(findings(said)["demo/0"], "THE CLUSTER LACKS offsets 3 to 4", said)
@@ -123,11 +134,13 @@ def test_records_are_appended_again(nodes):
     kept = "".join(section for section in sections if section.startswith(("[storage]", "[log ")))
     pathlib.Path(old.config).write_text(
       f"[cluster]\nname = {old.name}\n[node 3]\ndata = {old.data(3)}\nhost = {old.host(3)}\n[security]\nkey = {nodes.key_file}\n"
-      f"[dataplane]\nrun_dir = {old.directory}/run\n" + re.sub(r"(?m)^(replicas|standby) = .*\n", "", kept))
+      f"[control]\nnodes = 3\n[dataplane]\nrun_dir = {old.directory}/run\n" + re.sub(r"(?m)^(replicas|standby) = .*\n", "", kept))
     nodes.quorate("backup", nodes.aside, "--majority-lost", "--local-only", "-o", file := f"{old.directory}/old.backup")
     old.quorate("restore", file, old.data(3), "--node", "3", "--members", "3", "--cluster", old.name, "--cut=none", "--incomplete")
     old.start(3)
     records = old.quorate("read", "demo/0", "--from", "3", "-o", "json").stdout
+    equal([read(old, "same"), read(old, "solo")], [["one", "two", "three"], ["old"]], "the logs of the file")
+    check(b'"ghost"' in (changes := old.quorate("read", "_control", "--from", nodes.first_change).stdout), changes.decode())
   nodes.quorate("append", "demo/0", "--input", "json", input=records)
   equal(read(nodes, "demo"), ["one", "two", "three", "new 1", "new 2", "new 3", "old 1", "old 2"], "the log")
   equal(json.loads(nodes.quorate("read", "demo", "--last", "1", "-o", "json").stdout)["key"], "k", "the last record's key")

@@ -13,6 +13,7 @@
 
 #include "consensus/base/assert.h"
 #include "consensus/base/search.h"
+#include "dataplane/client/internal/client.h"
 #include "dataplane/client/quorate_records.h"
 
 #include <inttypes.h>
@@ -31,6 +32,7 @@ struct entry {
 
 struct comparison {
 	struct quorate_client *client; /* NULL: the cluster does not answer */
+	qr_nodes survivors;
 	bool has_findings;
 	char *name; /* of the partition that is being read, such as "orders/0" */
 	qr_offset first;
@@ -51,6 +53,20 @@ static bool has_record(const struct comparison *comparison, const struct quorate
 	return at < comparison->count && comparison->entries[at].time_ns == record->append_time_ns;
 }
 
+/**
+ * True if all survivors have described their logs, and none has this one. The client cannot conclude
+ * that, because it still counts the lost nodes.
+ */
+static bool lacks_log(const struct comparison *comparison, const char *log)
+{
+	const struct dp_cluster_view view = dp_admin_view(comparison->client);
+	bool lacks = comparison->survivors != 0 && (comparison->survivors & ~view.witnesses) == 0;
+
+	for (size_t p = 0; lacks && p < view.partition_count; p++)
+		lacks = strcmp(view.partitions[p].log, log) != 0;
+	return lacks;
+}
+
 /** Read the cluster's first record from `offset` on. A failure ends all comparing. */
 static enum verdict probe(struct comparison *comparison, qr_offset offset)
 {
@@ -65,7 +81,9 @@ static enum verdict probe(struct comparison *comparison, qr_offset offset)
 	const struct quorate_record *record = NULL;
 	struct quorate_consumer *consumer = NULL;
 	enum verdict verdict = LACKED;
-	int error = quorate_consumer_open(comparison->client, log, settings, &consumer);
+	int error = lacks_log(comparison, log)
+			    ? QUORATE_NOT_FOUND
+			    : quorate_consumer_open(comparison->client, log, settings, &consumer);
 
 	if (error == QUORATE_OK)
 		error = quorate_consumer_next(consumer, -1, &record);
@@ -77,7 +95,8 @@ static enum verdict probe(struct comparison *comparison, qr_offset offset)
 		verdict = position.end > offset ? UNKNOWN : LACKED;
 	}
 	quorate_consumer_close(consumer);
-	if (error != QUORATE_OK && error != QUORATE_OUT_OF_RANGE && error != QUORATE_NOT_FOUND) {
+	if (error != QUORATE_OK && error != QUORATE_OUT_OF_RANGE && error != QUORATE_NOT_FOUND &&
+	    !lacks_log(comparison, log)) {
 		ctl_complain("the cluster's records cannot be read: %s", quorate_reason());
 		quorate_close(comparison->client);
 		comparison->client = NULL;
@@ -190,16 +209,17 @@ static struct quorate_client *connect_to_cluster(struct ctl_recovery *recovery)
 	return client;
 }
 
-void ctl_recovery_compare(struct ctl_recovery *recovery)
+void ctl_recovery_compare(struct ctl_recovery *recovery, const char *folder)
 {
-	struct comparison comparison = {.client = connect_to_cluster(recovery)};
+	struct comparison comparison = {.client = connect_to_cluster(recovery),
+					.survivors = recovery->choices->survivors};
 
 	if (comparison.client == NULL && recovery->choices->survivors == 0)
 		return; /* The restore has named the time after which everything is lost. */
 	comparison.entries = ctl_heap_take(ENTRIES_MAX, sizeof(struct entry));
 	ctl_recovery_begin_command(recovery, "list-records");
 	ctl_recovery_add(recovery, "--");
-	ctl_recovery_add(recovery, "%s", recovery->place.data);
+	ctl_recovery_add(recovery, "%s", folder);
 	if (!ctl_recovery_read_command(recovery, take_line, &comparison))
 		(void)printf("NOT COMPARED: this node's logs cannot be read.\n");
 	take_line(&comparison, NULL);

@@ -229,10 +229,11 @@ static bool may_begin(struct ctl_recovery *recovery)
 /** Fill the work folder, as far as the run needs it, and print what would be lost. */
 static bool prepare(struct ctl_recovery *recovery)
 {
+	struct ctl_place *place = &recovery->place;
 	bool has_source = recovery->choices->survivors == 0;
 	bool is_dry = recovery->arguments->dry_run;
 
-	if ((!is_dry || is_survivor(recovery)) && !ctl_place_begin(&recovery->place, has_source))
+	if ((!is_dry || is_survivor(recovery)) && !ctl_place_begin(place, has_source))
 		return false;
 	if (is_survivor(recovery) ? !restore_survivors(recovery) : has_source && !restore(recovery))
 		return false;
@@ -241,15 +242,17 @@ static bool prepare(struct ctl_recovery *recovery)
 			"Offsets and fencing epochs beyond the restored ends will be given out "
 			"again: reset what other systems have stored of them.\n");
 	} else {
-		(void)printf("Node %u is no survivor, so it starts empty: the records that only it "
-			     "has are lost.\n",
-			     recovery->node->node);
+		ctl_place_find_earlier(place);
+		(void)printf("Node %u is no survivor, %s.\n", recovery->node->node,
+			     place->earlier != NULL
+				     ? "and is empty already"
+				     : "so it starts empty: the records that only it has are lost");
 	}
 	warn_of_return(recovery);
-	if (!is_survivor(recovery) && recovery->place.has_logs && !recovery->choices->is_trial)
-		ctl_recovery_compare(recovery);
-	return has_source || is_survivor(recovery) || is_dry ||
-	       ctl_place_declare_lost(&recovery->place);
+	if (!is_survivor(recovery) && (place->has_logs || place->earlier != NULL) &&
+	    !recovery->choices->is_trial)
+		ctl_recovery_compare(recovery, place->has_logs ? place->data : place->earlier);
+	return has_source || is_survivor(recovery) || is_dry || ctl_place_declare_lost(place);
 }
 
 /** A lost node may have returned during the exchange, or while the operator read the losses. */

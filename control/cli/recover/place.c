@@ -95,10 +95,10 @@ static int is_group(const struct dirent *file)
 	return fnmatch("group-[0-9a-f]*", file->d_name, 0) == 0;
 }
 
-static bool has_groups(int folder)
+static bool has_groups(const struct ctl_place *place, const char *folder)
 {
 	struct dirent **files = NULL;
-	int count = scandirat(folder, ".", &files, is_group, NULL);
+	int count = scandirat(place->fd, folder, &files, is_group, NULL);
 
 	for (int i = 0; i < count; i++)
 		free(files[i]);
@@ -128,7 +128,7 @@ bool ctl_place_open(struct ctl_place *place, const struct dp_node_config *node)
 	}
 	if (!lock_folder(place) || !undo(place))
 		return false;
-	place->has_logs = has_groups(place->fd);
+	place->has_logs = has_groups(place, ".");
 	/* A dry run or a failure must not leave a new directory or lock that only root can open. */
 	return place->has_logs || give_away(place, "lock");
 }
@@ -143,6 +143,7 @@ void ctl_place_close(struct ctl_place *place)
 	}
 	free(place->work);
 	free(place->fresh);
+	free(place->earlier);
 	free(place->aside);
 }
 
@@ -413,6 +414,20 @@ char *ctl_place_find_own(const struct ctl_place *place, qr_nodes survivors)
 	}
 	free(files);
 	return own;
+}
+
+void ctl_place_find_earlier(struct ctl_place *place)
+{
+	struct dirent **files = NULL;
+	int count = scandirat(place->fd, ".", &files, is_aside, alphasort);
+
+	while (count-- > 0) { /* the newest first */
+		if (!place->has_logs && place->earlier == NULL &&
+		    has_groups(place, files[count]->d_name))
+			place->earlier = ctl_heap_print("%s/%s", place->data, files[count]->d_name);
+		free(files[count]);
+	}
+	free(files);
 }
 
 /** A copy, because the node may overwrite the file in place. */

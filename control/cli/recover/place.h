@@ -9,9 +9,10 @@
 
 struct ctl_place {
 	const char *data;
-	char *work;  /* holds what an interrupted command has done so far */
-	char *fresh; /* in `work`: the restored directory */
-	char *aside; /* where the old contents have gone; NULL: there were none */
+	char *work;    /* holds what an interrupted command has done so far */
+	char *fresh;   /* in `work`: the restored directory */
+	char *aside;   /* where the old contents have gone; NULL: there were none */
+	char *earlier; /* see ctl_place_find_earlier */
 	int fd;
 	int locks[2]; /* keep the node and its daemon from starting */
 	bool has_logs;
@@ -37,6 +38,8 @@ void ctl_place_abandon(const struct ctl_place *place);
  * earlier exchange, and all who took part in that still survive, it is the folder of the old files.
  */
 char *ctl_place_find_own(const struct ctl_place *place, qr_nodes survivors);
+/** If the node has no logs, set `earlier` to the newest folder of old files that has some. */
+void ctl_place_find_earlier(struct ctl_place *place);
 /** Move the old contents aside, and those of `fresh` in. */
 bool ctl_place_replace(struct ctl_place *place);
 /**

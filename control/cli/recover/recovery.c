@@ -147,19 +147,18 @@ bool ctl_recovery_ask(const struct ctl_recovery *recovery, struct dp_ask *asks, 
 
 void ctl_recovery_print_next_steps(const struct ctl_recovery *recovery, const char *when)
 {
+	const char *aside =
+		recovery->place.earlier != NULL ? recovery->place.earlier : recovery->place.aside;
+	qr_nodes survivors = recovery->choices->survivors;
 	qr_node node = recovery->node->node;
 
-	if (recovery->place.aside != NULL)
-		(void)printf("The old files are in %s.\n", recovery->place.aside);
+	if (aside != NULL)
+		(void)printf("The old files are in %s.\n", aside);
 	(void)printf("Node %u is %s. Start it %s:\n"
 		     "  systemctl start quorated@%u quorate-controld@%u\n",
-		     node,
-		     recovery->choices->survivors != 0 &&
-				     !qr_nodes_has(recovery->choices->survivors, node)
-			     ? "empty"
-			     : "recovered",
+		     node, survivors != 0 && !qr_nodes_has(survivors, node) ? "empty" : "recovered",
 		     when, node, node);
-	if (recovery->choices->survivors != 0) {
+	if (survivors != 0 && (qr_nodes_count(survivors) < 3 || recovery->lost != 0)) {
 		(void)printf("Once three nodes run, add replicas again: quorate cluster rebalance "
 			     "--replicas 3\n");
 	}

@@ -40,8 +40,8 @@ bool ctl_recover_node(struct ctl_recovery *recovery);
 /** Replace only its control log (control_log.c). Returns false after printing the reason. */
 bool ctl_recover_control_log(struct ctl_recovery *recovery);
 
-/** Print the node's records that the running cluster lacks (compare.c). */
-void ctl_recovery_compare(struct ctl_recovery *recovery);
+/** Print the records in a folder of the node that the running cluster lacks (compare.c). */
+void ctl_recovery_compare(struct ctl_recovery *recovery, const char *folder);
 
 /* ---- recovery.c ---- */
 
