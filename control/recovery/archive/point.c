@@ -71,6 +71,14 @@ uint64_t archive_point_time(const struct archive_point *point)
 	return time_ns;
 }
 
+/** True if no log can have both prefixes, because it went back between them. */
+static bool have_diverged(const struct store_prefix *a, const struct store_prefix *b)
+{
+	if (a->index == b->index)
+		return a->chain != b->chain;
+	return a->index < b->index ? a->term > b->term : b->term > a->term;
+}
+
 static void merge_row(struct archive_row *row, const struct archive_row *other)
 {
 	if (other->end.index > row->end.index) {
@@ -101,7 +109,7 @@ void archive_point_merge(struct archive_point *point, const struct archive_point
 		const struct archive_row *other = &archive_point_rows(report)[r];
 		struct archive_row *row = archive_point_find(point, other->group);
 
-		if (row != NULL)
+		if (row != NULL && !have_diverged(&row->end, &other->end))
 			merge_row(row, other);
 	}
 }

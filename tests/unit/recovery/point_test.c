@@ -109,12 +109,35 @@ static void rival_uploaders_leave_no_gap(void **state)
 	}
 }
 
+static void a_report_of_another_history_confirms_nothing(void **state)
+{
+	const struct store_prefix ends[] = {{.index = 4, .term = 3},
+					    {.index = 5, .term = 2, .chain = 8},
+					    {.index = 6, .term = 1}};
+	struct archive_point point = {0}, report = {0};
+	struct archive_row *row = archive_point_add(&point, 1);
+	struct archive_row *other = archive_point_add(&report, 1);
+
+	(void)state;
+	row->end = (struct store_prefix){.index = 5, .term = 2, .chain = 7};
+	other->confirmed_ns = 9;
+	for (size_t e = 0; e < sizeof(ends) / sizeof(ends[0]); e++) {
+		other->end = ends[e];
+		archive_point_merge(&point, &report);
+		assert_int_equal(row->confirmed_ns, 0);
+		assert_int_equal(row->end.chain, 7);
+	}
+	archive_buffer_fini(&point.rows);
+	archive_buffer_fini(&report.rows);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_point_has_the_documented_bytes),
 		cmocka_unit_test(a_point_ends_with_one_whole_layout),
 		cmocka_unit_test(rival_uploaders_leave_no_gap),
+		cmocka_unit_test(a_report_of_another_history_confirms_nothing),
 	};
 
 	return cmocka_run_group_tests_name("recovery/point", tests, NULL, NULL);

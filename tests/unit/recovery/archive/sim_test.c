@@ -204,6 +204,30 @@ static void a_damaged_offloaded_volume_is_reported_until_it_is_put_back(void **s
 	world_end();
 }
 
+/* An older copy repeats its terms, so only the digest shows that the entries are others. */
+static void no_later_time_is_advertised_after_a_log_has_gone_back(void **state)
+{
+	(void)state;
+	for (qr_node leader = 1; leader <= NODES; leader++) {
+		struct log *log = &world.clusters->logs[0];
+		uint64_t oldest_ns, newest_ns, before_ns;
+
+		begin_calm();
+		log->leader = leader;
+		(void)run_rounds(2);
+		assert_true(oracle_times(world.timelines, &oldest_ns, &before_ns));
+		log->history->count -= 2;
+		for (uint32_t added = 0; added <= 3; added++) { /* shorter, as long, and longer */
+			world.now_ns += INTERVAL_NS;
+			(void)run_rounds(2);
+			assert_true(oracle_times(world.timelines, &oldest_ns, &newest_ns));
+			assert_int_equal(newest_ns, before_ns);
+			world_append(world.clusters, 0, 1);
+		}
+		world_end();
+	}
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -212,6 +236,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_timeline_without_readable_points_pins_only_its_records),
 		cmocka_unit_test(a_long_stall_does_not_count_as_the_end_of_offloaded_records),
 		cmocka_unit_test(a_damaged_offloaded_volume_is_reported_until_it_is_put_back),
+		cmocka_unit_test(no_later_time_is_advertised_after_a_log_has_gone_back),
 	};
 
 	if (argc == 3) {
