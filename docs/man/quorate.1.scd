@@ -614,7 +614,7 @@ Many commands have these options:
 	- *--archive-key*=_FILE_: the key, which is created if the file is missing (default: the key in use, else archive.key)
 	- *--force*: even if records are only in the current archive
 	- *--interval*=_TIME_: Between rounds; at first 30 seconds
-	- *--new-timeline*: upload everything again, if the archive is damaged
+	- *--new-timeline*: upload everything again, if the archive is damaged; 'log restore' then reaches no earlier time
 	- *--no-wait*: do not wait for the first rounds
 	- *--window*=_TIME_: How far back restores reach; at first 7 days
 

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """A node never votes with an older copy of its directory, and raises no alarm about a current one."""
 
+import datetime
 import os
 import pathlib
 import shutil
 import subprocess
 import time
 
+import archiving
 import tap
 from cluster import Daemons, wait_for
 from directory import LONG_S, append, read, role_of, witness
@@ -26,6 +28,10 @@ def copy(nodes, node, suffix=".old"):
 def put_back(nodes, node, suffix=".old"):
   shutil.rmtree(nodes.data(node))
   os.rename(nodes.data(node) + suffix, nodes.data(node))
+
+
+def moment(time_ms):
+  return datetime.datetime.fromtimestamp(time_ms / 1000, datetime.timezone.utc).strftime("%FT%T.%f")[:-3] + "Z"
 
 
 def serve(nodes, word):
@@ -177,6 +183,41 @@ def a_sole_replica():
     nodes.wait_healthy()
 
 
+def an_archived_sole_replica():
+  """the archive stops where a log has gone back, also at the same end, and the advice saves the abandoned records"""
+  with archiving.running() as (nodes, daemons, archive):
+    def restart(change):
+      daemons.stop(3)
+      nodes.stop(3)
+      change(nodes, 3)
+      nodes.start(3)
+      daemons.start(3)
+
+    nodes.quorate("log", "create", "solo", "--nodes", "3", "--replicas", "1")
+    nodes.quorate("log", "create", "gone")
+    archive.enable()
+    nodes.quorate("append", "solo", input=b"a\n")
+    restart(copy)
+    nodes.quorate("append", "solo", input=b"b\n")
+    archive.wait_restorable()
+    restart(put_back)
+    wait_status(nodes, "quorate log continue")
+    continued_ms = time.time() * 1000
+    check(b"THE ARCHIVE may still have" in (said := nodes.quorate("log", "continue", "--yes").stderr), said)
+    nodes.quorate("append", "solo", input=b"d\n")
+    wait_status(nodes, "'quorate log restore' cannot read the old one")
+    nodes.quorate("log", "delete", "gone", "--yes", "--force")
+    nodes.quorate("log", "create", "late")
+    done = nodes.quorate("log", "restore", "late", "--as", "later", "--at", moment(time.time() * 1000), check=False)
+    check(done.returncode == 1 and b"ARCHIVE FAILS on node 3: see" in done.stderr, done.stderr)
+    check((newest_ms := archive.status()["newest_ms"]) < continued_ms, "the archive claims a time after the log went back")
+    for name in "solo", "gone":
+      nodes.quorate("log", "restore", name, "--as", f"{name}-saved", "--at", moment(newest_ms))
+    equal(nodes.quorate("read", "solo-saved").stdout.split(), [b"a", b"b"], "the saved records")
+    archive.enable("--new-timeline")
+    archive.wait_restorable()
+
+
 def a_later_log():
   """a log that only this node had, and that the copy does not know, is not begun anew"""
   with tap.small_cluster(settings={"control": {"nodes": "1,2,3"}}) as nodes, Daemons(nodes) as daemons:
@@ -296,5 +337,5 @@ def the_whole_machine():
 
 
 if __name__ == "__main__":
-  tap.run([a_snapshot, the_old_disk, a_snapshot_before_a_crash, no_false_alarm, no_disk_was_mounted, a_sole_replica, a_later_log,
+  tap.run([a_snapshot, the_old_disk, a_snapshot_before_a_crash, no_false_alarm, no_disk_was_mounted, a_sole_replica, an_archived_sole_replica, a_later_log,
            all_went_back, a_backup_of_a_sole_voter, a_copy_among_survivors, a_sole_voter_with_a_standby, the_whole_machine])

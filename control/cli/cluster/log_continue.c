@@ -32,6 +32,10 @@ static const char doc[] =
 	"Examples:\n"
 	"  quorate log continue --dry-run\n"
 	"  quorate log continue orders/2";
+static const char archive_advice[] =
+	"THE ARCHIVE may still have these records. If so, it fails once the log continues, and "
+	"reaches no later time for any log. Before you begin a new timeline, save them with "
+	"'quorate log restore LOG --as NAME --at TIME', at the newest time of 'archive status'";
 
 /** A replica that waits, as the operator has seen it. */
 struct waiter {
@@ -189,6 +193,7 @@ static enum ctl_exit give_up(const struct ctl_arguments *arguments, const struct
 		{0},
 	};
 	struct ctl_options *options = arguments->options;
+	bool uses_archive = false;
 	enum ctl_exit result;
 
 	if (waiters->count != 0 && !ask_all(options->cluster, waiters, false))
@@ -199,6 +204,10 @@ static enum ctl_exit give_up(const struct ctl_arguments *arguments, const struct
 		ctl_complain("no such partition waits after a crash: see 'quorate status'");
 	}
 	(void)fflush(stdout);
+	for (uint32_t m = 0; m < options->cluster->member_count; m++)
+		uses_archive |= options->cluster->members[m].health.uses_archive;
+	if (waiters->count != 0 && uses_archive)
+		ctl_complain("%s", archive_advice);
 	if (waiters->count == 0 || arguments->dry_run)
 		return CTL_EXIT_OK;
 	if (!arguments->yes &&

@@ -14,6 +14,7 @@
 
 #define REQUEST_NS (150 * QR_SECOND)
 #define ARCHIVE_WAIT_NS (600 * QR_SECOND)
+#define FAILING_LOOKS_MAX 5 /* in a row, which take 10 to 20 seconds */
 #define LEADERS_NS (30 * QR_SECOND)
 #define LOOK_AGAIN_MS 100
 
@@ -39,20 +40,28 @@ static const struct ctl_api_request patient = {.timeout = REQUEST_NS};
 static enum ctl_exit await_plan(const struct ctl_arguments *arguments, json_t **plan)
 {
 	qr_ns until_ns = ctl_clock_now() + ctl_options_timeout(arguments->options, ARCHIVE_WAIT_NS);
+	unsigned failing_looks = 0;
 	enum ctl_exit result;
 
 	for (unsigned round = 0;
 	     (result = ctl_request_plan(arguments, &patient, plan)) == CTL_EXIT_OK &&
 	     !json_is_true(json_object_get(*plan, "ready"));
 	     round++) {
-		if (ctl_clock_now() >= until_ns) {
-			ctl_complain("the archive does not catch up: see 'quorate archive status', "
-				     "or choose an earlier time with --at");
+		const char *failure =
+			json_string_value(json_array_get(json_object_get(*plan, "warnings"), 0));
+
+		failing_looks = failure != NULL ? failing_looks + 1 : 0;
+		if (ctl_clock_now() >= until_ns || failing_looks == FAILING_LOOKS_MAX) {
+			ctl_complain("%s: see 'quorate archive status', or choose an earlier time "
+				     "with --at",
+				     failure != NULL ? failure : "the archive does not catch up");
 			return CTL_EXIT_FAILED;
 		}
-		if (round == 0) {
-			ctl_complain("waiting for the archive's next round, which needs the log's "
-				     "leaders; an earlier --at does not wait");
+		if (failing_looks == 1) {
+			ctl_complain("%s; waiting briefly for a good round", failure);
+		} else if (round == 0) {
+			ctl_complain("waiting for the archive's next round, which needs every "
+				     "log's leaders; an earlier --at does not wait");
 		}
 		json_decref(*plan);
 		*plan = NULL;

@@ -297,15 +297,29 @@ static void warn_of_damage(const struct ctl_daemon *daemon, struct restore *rest
 	}
 }
 
+/** Like warn_of_damage, this leaves out the archive's own message. */
+static void warn_of_failure(const struct ctl_daemon *daemon, struct restore *restore)
+{
+	const struct ctl_state_archive *archive =
+		ctl_state_archive(ctl_ledger_lock(daemon->ledger));
+
+	for (qr_node node = 1; archive != NULL && node <= QR_NODE_MAX; node++) {
+		if (archive->nodes[node].problem[0] != '\0')
+			warn(restore, json_sprintf("ARCHIVE FAILS on node %u", node));
+	}
+	ctl_ledger_unlock(daemon->ledger);
+}
+
 static void plan(const struct ctl_http_call *call, struct restore *restore)
 {
 	if (!check_request(call, restore) || !read_past(call, restore))
 		return;
 	if (restore->past.is_behind && ctl_http_flag(call->request, "dry_run")) {
+		warn_of_failure(call->daemon, restore);
 		call->answer->json = CTL_OBJECT(PLAN);
 	} else if (restore->past.is_behind) {
 		ctl_http_problem(call->answer, 409, "archive-behind",
-				 "repeat the request after the archive's next round",
+				 "repeat the request after the archive's next successful round",
 				 "the archive has not reached that time or the log's deletion yet");
 	} else if (place(call, restore)) {
 		adapt_settings(restore);

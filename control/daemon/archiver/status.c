@@ -13,6 +13,15 @@
 #define LATE_INTERVALS 3
 #define LATE_GRACE_MS 30000
 
+/** The cost of the advice in a round's message, which has no room for it. */
+static const char *cost_of(const char *message)
+{
+	if (strstr(message, "--new-timeline") == NULL)
+		return "";
+	return ". A new timeline uploads everything again, and 'quorate log restore' cannot read "
+	       "the old one: first restore the logs and records that you need, with --at";
+}
+
 /* Rounds only read the disk, and find nothing new on a failed one, so they still succeed. */
 static bool has_failed_disk(const struct ctl_cluster *cluster, const struct ctl_member *member)
 {
@@ -51,8 +60,9 @@ static json_t *nodes_json(const struct ctl_state_archive *archive,
 
 		ctl_json_append(nodes, CTL_OBJECT(NODE));
 		if (row->problem[0] != '\0') {
-			ctl_json_append(problems, json_sprintf("ARCHIVE FAILS on node %u: %s",
-							       row->node, row->problem));
+			ctl_json_append(problems,
+					json_sprintf("ARCHIVE FAILS on node %u: %s%s", row->node,
+						     row->problem, cost_of(row->problem)));
 		} else if (has_failed_disk(cluster, member)) {
 			ctl_json_append(
 				problems,
@@ -77,8 +87,8 @@ static json_t *explain_delay(const struct ctl_daemon *daemon, const struct ctl_a
 		ctl_heap_add(
 			&text,
 			"node %u has a new data directory, and waits for another node's daemon; "
-			"start that, or run 'quorate archive enable URL --new-timeline'",
-			daemon->node);
+			"start that, or run 'quorate archive enable URL --new-timeline'%s",
+			daemon->node, cost_of("--new-timeline"));
 	} else if (!progress->is_current || daemon->lacks_points) {
 		ctl_heap_add(&text,
 			     "the daemon of node %u sees no new points; check its node, and the "
@@ -160,7 +170,8 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 
 	ENABLED(CTL_SET);
 	if (progress.damage[0] != '\0')
-		ctl_json_append(problems, json_sprintf(CTL_ARCHIVE_DAMAGED "%s", progress.damage));
+		ctl_json_append(problems, json_sprintf(CTL_ARCHIVE_DAMAGED "%s%s", progress.damage,
+						       cost_of(progress.damage)));
 	if (progress.gap[0] != '\0')
 		ctl_json_append(problems, json_sprintf(CTL_ARCHIVE_GAP "%s", progress.gap));
 	warn_of_recall(daemon, cluster, problems);

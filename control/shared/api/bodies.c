@@ -201,7 +201,8 @@ const struct ctl_resource ctl_api_archive_settings = {
 		ARCHIVE(FLAG, new_timeline,
 			.about = "Upload everything again, as a new URL or key does",
 			CTL_OPTION("new-timeline", NULL,
-				   "upload everything again, if the archive is damaged")),
+				   "upload everything again, if the archive is damaged; 'log "
+				   "restore' then reaches no earlier time")),
 		{0}}};
 
 const struct ctl_resource ctl_api_mode = {
