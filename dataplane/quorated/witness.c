@@ -9,6 +9,9 @@
  * A node that has joined founded no log of the file, so it asks no peer either. The same witnesses
  * make it start as with --lost-data. It would otherwise begin its unreplicated logs at offset 0.
  *
+ * Peers cannot help if all their disks are missing too, because they would found a new cluster
+ * together. So CONFIG.disk-N makes a founder start as with --lost-data as well.
+ *
  * Removing both directories from a mounted disk therefore still starts a node afresh.
  *
  * CONFIG.disk-N is replaced atomically, and is durable before the node serves.
@@ -119,15 +122,17 @@ static bool has_moved(const struct witness *witness)
 static bool may_start_empty(const struct dp_config *config, struct dp_node_config *node)
 {
 	struct witness witness = load(config, node);
-	bool has_state = probe(node->data, "-control/state") == 0;
+	bool has_peers = !is_alone(config, node->node);
+	bool has_state = !has_peers && probe(node->data, "-control/state") == 0;
 	bool moved = has_moved(&witness);
 
 	if (!moved && !has_state)
 		return true;
-	if (partners_of(config, node->node) == 0) {
+	if (has_peers || partners_of(config, node->node) == 0) {
 		dp_warn("node %u has run before, but %s holds no data: the others "
 			"fill it. If the disk was merely not mounted, stop this node now, "
-			"mount it and start again",
+			"mount it and start again. For a new cluster on new disks, stop all nodes, "
+			"empty their directories and start again",
 			node->node, node->data);
 		node->lost_data = true;
 		return true;
@@ -147,8 +152,8 @@ bool dp_witness_check(struct dp_config *config, qr_nodes nodes)
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		struct dp_node_config *node = &config->nodes[i];
 
-		if (qr_nodes_has(nodes, node->node) && is_alone(config, node->node) &&
-		    starts_empty(node) && !may_start_empty(config, node))
+		if (qr_nodes_has(nodes, node->node) && starts_empty(node) &&
+		    !may_start_empty(config, node))
 			return false;
 	}
 	return true;
@@ -170,12 +175,13 @@ void dp_witness_record(const struct dp_config *config, qr_nodes nodes)
 		const struct dp_node_config *node = dp_config_node(config, qr_nodes_take(&nodes));
 		struct witness witness = load(config, node);
 
-		if (!is_alone(config, node->node) || (starts_empty(node) && has_moved(&witness)))
+		if (starts_empty(node) && has_moved(&witness))
 			continue;
 		if (!witness.has_own_disk) {
 			(void)unlink(witness.path);
 		} else if (strcmp(witness.recorded, witness.current) != 0 &&
-			   !dp_witness_save(witness.path, witness.current, true)) {
+			   !dp_witness_save(witness.path, witness.current, true) &&
+			   is_alone(config, node->node)) {
 			dp_warn("%s cannot be written (%s), so a later start may not "
 				"notice that %s is not mounted",
 				witness.path, strerrordesc_np(errno), node->data);

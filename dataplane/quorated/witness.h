@@ -1,4 +1,4 @@
-/* Keeps a node without peers from starting empty when its data disk is not mounted. */
+/* Keeps a node from beginning its logs again when its data disk is not mounted. */
 #ifndef QR_ADMIN_WITNESS_H
 #define QR_ADMIN_WITNESS_H
 

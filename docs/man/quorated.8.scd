@@ -221,8 +221,8 @@ that the group may read. A node of a secured cluster with control daemons gives 
 # FILES
 
 _CONFIG.disk-N_
-	Names the file system of node N's data, if the node has no peers and the configuration is on another one. The node refuses to start with an empty
-	directory if that file system is not mounted there, or if _DATA-control/state_ exists.
+	Names the file system of node N's data, if the configuration is on another one. If that file system is gone and the directory is empty, a node with peers
+	starts as with *--lost-data*. A node without peers refuses to start, also if _DATA-control/state_ exists.
 
 _/var/lib/quorate-witness/CLUSTER-ID.witness-N_, _CONFIG.witness-N_, _DATA.witness-N_
 	The witness. It records how far node N's data directory has come, so that neither the node nor a backup or recovery trusts an older copy.

@@ -5,11 +5,12 @@ If a change exceeds a bound, docs/benchmarks/counts.md shows how to find the cau
 """
 
 import json
+import re
 import shutil
 from pathlib import Path
 
 import tap
-from benchmarks.counts_bench import LOADS, count
+from benchmarks.counts_bench import LOADS, PROGRAM, count
 from tap import check, equal
 
 # Each bound lies about 5 % above the measured figure.
@@ -44,9 +45,9 @@ def training() -> None:
 
 def is_reference_build() -> bool:
   options = json.loads(Path(tap.BUILD, "meson-info/intro-buildoptions.json").read_text("utf-8"))
-  compiler = json.loads(Path(tap.BUILD, "meson-info/intro-compilers.json").read_text("utf-8"))["host"]["c"]
+  program = Path(tap.BUILD, PROGRAM).read_bytes()
   return (all(option["value"] == OPTIONS[option["name"]] for option in options if option["name"] in OPTIONS)
-          and compiler["id"] == "gcc" and compiler["version"].startswith("16."))
+          and re.search(rb"GCC: \([^)]*\) 16\.", program) is not None and b"clang version" not in program)
 
 
 def instructions() -> None:

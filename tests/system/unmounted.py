@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
-"""A node without peers refuses to start empty if it has run before."""
+"""Nodes that have run before begin no new logs on an unmounted disk."""
 
+import contextlib
 import os
 import shutil
 import subprocess
 import tempfile
 
 import tap
-from cluster import Daemons, scratch
+from cluster import Daemons, scratch, wait_for
 from directory import LONG_S, append, read
 from tap import check, equal
 
@@ -48,12 +49,18 @@ def the_daemon_is_a_witness():
     serve(nodes, "new", "new")
 
 
-def the_whole_disk_is_missing():
-  """a node notices that its empty directory is on another file system, but may be emptied in place"""
+@contextlib.contextmanager
+def two_disks():
+  """Yields a mount point, and a directory on another file system."""
   with tempfile.TemporaryDirectory(dir=scratch()) as top, tempfile.TemporaryDirectory(dir="/dev/shm") as disk:
     if os.statvfs(top).f_fsid == os.statvfs(disk).f_fsid:
       raise tap.Skip("there is no second file system")
-    mount = os.path.join(top, "mount")
+    yield os.path.join(top, "mount"), disk
+
+
+def the_whole_disk_is_missing():
+  """a node notices that its empty directory is on another file system, but may be emptied in place"""
+  with two_disks() as (mount, disk):
     with tap.small_cluster(nodes=1, settings={"node 1": {"data": f"{mount}/1"}}) as nodes:
       os.symlink(disk, mount)
       serve(nodes, "one", "one")
@@ -70,5 +77,26 @@ def the_whole_disk_is_missing():
       check(not os.path.exists(f"{nodes.config}.disk-1"), "the old disk is still recorded")
 
 
+def all_disks_are_missing():
+  """nodes whose disks are all unmounted found no new cluster, and continue when the disks are back"""
+  with two_disks() as (mount, disk), tap.small_cluster({f"node {node}": {"data": f"{mount}/{node}"} for node in (1, 2, 3)}) as nodes:
+    os.symlink(disk, mount)
+    serve(nodes, "one", "one")
+    os.unlink(mount)
+    for _ in range(2):
+      nodes.start()
+      wait_for(lambda: b"data is lost" in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, LONG_S, "the status names the loss")
+      nodes.stop()
+    shutil.rmtree(mount)
+    os.symlink(disk, mount)
+    serve(nodes, "two", "one two")
+    os.unlink(mount)
+    nodes.start()
+    nodes.stop()
+    check("For a new cluster" in nodes.output(1), nodes.output(1))
+    shutil.rmtree(mount)  # as the message says, for a new cluster
+    serve(nodes, "new", "new")
+
+
 if __name__ == "__main__":
-  tap.run([the_daemon_is_a_witness, the_whole_disk_is_missing])
+  tap.run([the_daemon_is_a_witness, the_whole_disk_is_missing, all_disks_are_missing])

@@ -285,7 +285,8 @@ static const char *what_helps(bool can_elect, bool all_answer, bool keeps, bool 
 		return "; the others have lost their hard state, and keep their logs: see 'Without "
 		       "hard state' in " MAJORITY_PAGE;
 	}
-	return "; the others have lost their data: see " MAJORITY_PAGE;
+	return "; the others have lost their data, or run on an older copy or without their disks: "
+	       "mount the right disks, or see " MAJORITY_PAGE;
 }
 
 static bool is_founding(const struct ctl_replica *replica)
