@@ -3,6 +3,7 @@
 
 import contextlib
 import glob
+import json
 import os
 import pathlib
 import shutil
@@ -140,21 +141,31 @@ def test_no_backup(site):
   check(mode == "required" and int(later_floor) > floor + 1000, f"earlier tickets are valid: {mode} {later_floor}")
 
 
+def role_record(name):
+  grants = [{"resource": "logs", "pattern": "orders*", "verbs": ["append"]}]
+  return json.dumps({"v": 8, "type": "role.create", "id": name, "by": "", "at_ms": 1, "args": {"name": name, "grants": grants}}).encode() + b"\n"
+
+
 def test_unproven_tail():
   """A change that only one stopped node has received is no part of the new control log, unless a quorum's backups decide so"""
   with tap.small_cluster({**tap.STEADY, "control": {"nodes": "1,2,3"}}, security="key") as nodes, controld.Daemons(nodes) as daemons:
     site = callers.Site(nodes, daemons)
     start(site, 1, 2, 3)
     site.user("proven")
-    nodes.wait_converged("_control")
-    leader = nodes.leader("_control")
-    others = [node for node in nodes.nodes if node != leader]
-    halt(nodes, daemons, *others)
-    with nodes.popen("--api", f"{nodes.directory}/run/control-{leader}.sock", "role", "create", "unproven", stderr=subprocess.DEVNULL) as change:
-      with contextlib.suppress(subprocess.TimeoutExpired):
-        change.wait(2)
-      halt(nodes, daemons, leader)
-      change.kill()
+    # A daemon appends nothing without a quorum, so a client of the log does.
+    with nodes.popen("append", "_control", stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, bufsize=0) as writer:
+      try:
+        writer.stdin.write(role_record("proven"))
+        wait_for(lambda: site.local().ask("get", "/v1/roles/proven").status == 200, 60, "the committed role")
+        nodes.wait_converged("_control")
+        leader = nodes.leader("_control")
+        others = [node for node in nodes.nodes if node != leader]
+        halt(nodes, daemons, *others)
+        writer.stdin.write(role_record("unproven"))
+        wait_for(lambda: subprocess.run(["grep", "-rq", "unproven", nodes.data(leader)], check=False).returncode == 0, 60, "the leader's write")
+        halt(nodes, daemons, leader)
+      finally:
+        writer.kill()
     files = [f"{nodes.directory}/{node}.backup" for node in (leader, *others)]
     for node, file in zip((leader, *others), files, strict=True):
       nodes.quorate("backup", nodes.data(node), "--incomplete", "-o", file)
