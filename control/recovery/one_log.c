@@ -132,7 +132,9 @@ static bool find_section(const struct archive_buffer *layout, struct qr_log_sett
 	return is_found;
 }
 
-/** The values of the log's section at the time; NULL if the points around it differ or lack them. */
+/**
+ * The values of the log's section at the time; NULL if the points around it differ or lack them.
+ */
 static json_t *describe_section(void)
 {
 	struct qr_log_settings after;

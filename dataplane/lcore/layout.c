@@ -346,7 +346,10 @@ static enum qr_error apply(struct dp_host *host, uint64_t version, struct dp_lin
 	if (error != QR_OK || version <= host->published->layout->version)
 		return error;
 	error = dp_host_set_layout(host, 0, &deleted, problem);
-	/* Set the timeline first and clear it last, so that a partial layout cannot trim unarchived records. */
+	/*
+	 * Set the timeline first and clear it last, so that a partial layout cannot trim unarchived
+	 * records.
+	 */
 	if (error == QR_OK && layout->timeline != 0)
 		error = dp_host_set_timeline(host, layout->timeline, problem);
 	/* Nodes that left make room for those that came. */

@@ -61,8 +61,8 @@ bool store_section_has_files(const struct store_section_check *check,
 /** Returns false, after one call of `refuse`, if a log would lose its records or get another's. */
 bool store_section_check_places(const struct store_section_check *check);
 /**
- * Returns false, after calling `refuse` for each such setting, if the logs would delete records that
- * the recorded settings keep. The roster's settings override both.
+ * Returns false, after calling `refuse` for each such setting, if the logs would delete records
+ * that the recorded settings keep. The roster's settings override both.
  */
 bool store_section_check_settings(const struct store_section_check *check,
 				  const struct store_roster *roster);

@@ -30,7 +30,9 @@ struct store_witness {
 	uint8_t behind[STORE_WITNESS_SET_BYTES];
 };
 
-/** Open or create a node's witness, or return -1. `config` is a path, or empty (witness_place.c). */
+/**
+ * Open or create a node's witness, or return -1. `config` is a path, or empty (witness_place.c).
+ */
 int store_witness_create(const struct store_directory *directory, const char *data,
 			 const char *config, struct store_problem *ret_problem);
 /** Load the witness only to look, also beside a running node. Without one, nothing is behind. */

@@ -5,7 +5,8 @@
  * of that name. After a crash the daemon repeats the whole file, which changes nothing more.
  *
  * No daemon acts on a restored state, or judges credentials by it, before `cluster.restore`. So the
- * revocations precede that record, and a daemon whose node was not restored leaves it to the others.
+ * revocations precede that record, and a daemon whose node was not restored leaves it to the
+ * others.
  */
 #include "control/daemon/archiver/revoker.h"
 

@@ -88,10 +88,10 @@ static void find_newer_settings(const struct search *search, const struct ctl_st
 }
 
 /*
- * True if the log's last command is newer than the node's settings. The layout's version is no proof
- * alone, because a node that refuses one log takes the settings of others, and gets no version. So
- * this daemon must have seen the command arrive, or a voter must have its settings: any later
- * command that succeeded has reached all voters (spread.c).
+ * True if the log's last command is newer than the node's settings. The layout's version is no
+ * proof alone, because a node that refuses one log takes the settings of others, and gets no
+ * version. So this daemon must have seen the command arrive, or a voter must have its settings: any
+ * later command that succeeded has reached all voters (spread.c).
  */
 static bool has_newer_command(const struct ctl_node_layout *node, const struct ctl_state_log *log)
 {
@@ -100,7 +100,9 @@ static bool has_newer_command(const struct ctl_node_layout *node, const struct c
 		ctl_spread_find(node->cluster, log).current != 0);
 }
 
-/* Before revisions, an older control log looks like a new one, and must not make a node keep less. */
+/*
+ * Before revisions, an older control log looks like a new one, and must not make a node keep less.
+ */
 static void find_commanded_settings(const struct search *search, const struct ctl_state_log *log)
 {
 	const struct store_roster_log ours = ctl_diff_row(log, 0);

@@ -1,7 +1,7 @@
 /*
- * Settings are in force once the leader and a commit quorum of every partition have them. Each later
- * leader then hears their revision from an elector (dataplane/node/cluster/revision.c). Votes say
- * nothing of settings without a revision, so all voters must have those.
+ * Settings are in force once the leader and a commit quorum of every partition have them. Each
+ * later leader then hears their revision from an elector (dataplane/node/cluster/revision.c). Votes
+ * say nothing of settings without a revision, so all voters must have those.
  *
  * Conversely, an election quorum of any one partition shows all settings that were ever in force.
  */

@@ -1,7 +1,8 @@
 /*
  * quorate-log restore-control: the work of `quorate recover --control-log` in a stopped node's
  * directory. It replaces the control log by that of backups, as any restore of one group would
- * write it, or by an empty one. A decree follows that is the same on all nodes. No other log changes.
+ * write it, or by an empty one. A decree follows that is the same on all nodes. No other log
+ * changes.
  *
  * The new log is written into the folder for the old files, and one rename exchanges the two. So a
  * crash leaves the old control log or the new one, and the command can be repeated.

@@ -3,7 +3,8 @@
  * than its last rise. So the restore also looks at what the node and its daemon have left on this
  * machine. One node with the stricter mode is enough: its daemon records that mode for all.
  *
- * The cluster's key shows nothing, because open clusters have one for their archive. Writes nothing.
+ * The cluster's key shows nothing, because open clusters have one for their archive. Writes
+ * nothing.
  */
 #include "control/recovery/restore/internal.h"
 

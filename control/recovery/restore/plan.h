@@ -48,7 +48,9 @@ struct tool_plan {
 	uint64_t time_ns;
 	struct archive_point point; /* that gives the logs' ends */
 	struct archive_point older; /* that gives their bases */
-	/* The layout items of the last point before the time and of the next; empty: it has none. */
+	/*
+	 * The layout items of the last point before the time and of the next; empty: it has none.
+	 */
 	struct archive_buffer layout_before;
 	struct archive_buffer layout_after;
 	struct archive_buffer logs;   /* of struct tool_planned, ascending by group */

@@ -115,7 +115,9 @@ void tool_sizes_take_control(struct tool_sizes *sizes, const struct store_entry 
 	tool_events_visit(entry, tool_payload(entry, bytes), note_record, sizes->altered);
 }
 
-/** Returns 0 if the file does not limit the partition, or the source shows the limit that it had. */
+/**
+ * Returns 0 if the file does not limit the partition, or the source shows the limit that it had.
+ */
 static uint64_t find_unchecked_limit(const struct restore *restore, const struct dp_log_config *log)
 {
 	const struct tool_layout *layout = &restore->layout;

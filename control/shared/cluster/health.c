@@ -391,7 +391,9 @@ static void report_lone_loss(const struct wire_partition *partition, qr_node nod
 			 partition->name, partition->partition, node);
 }
 
-/** True if a voter of the control log has lost it, no voter is away, and no replica has an entry. */
+/**
+ * True if a voter of the control log has lost it, no voter is away, and no replica has an entry.
+ */
 static bool is_control_log_lost(const struct ctl_cluster *cluster)
 {
 	const struct qr_configuration *members = ctl_cluster_members(cluster, 0);

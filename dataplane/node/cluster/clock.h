@@ -32,7 +32,9 @@ void dp_clock_view(const struct dp_core *core, struct dp_clock_view *ret_view);
 
 /** Give a new core the leap that its node has stored, before the core's first turn. */
 void dp_core_set_leap(struct dp_core *core, struct qr_leap leap);
-/** The leap that the node should store. Safe on any thread; a torn result is right a second later. */
+/**
+ * The leap that the node should store. Safe on any thread; a torn result is right a second later.
+ */
 struct qr_leap dp_core_leap(const struct dp_core *core);
 
 /* ---- inside the core ---- */

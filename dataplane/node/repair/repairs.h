@@ -73,7 +73,9 @@ void dp_founding_prepare(const struct dp_core *core, const struct dp_group *grou
 			 struct qr_replica_parameters *parameters);
 /** Add what the roster knows of the log to an outgoing message of term 0. */
 void dp_founding_tell(const struct dp_core *core, qr_group group, struct qr_message *message);
-/** Answer an empty replica that shares no group with this core. Returns false for other messages. */
+/**
+ * Answer an empty replica that shares no group with this core. Returns false for other messages.
+ */
 bool dp_founding_answer(struct dp_core *core, struct dp_peer *peer,
 			const struct wire_message *message);
 /** True for a reply to the group's question whether it is new, which any node may send. */

@@ -158,7 +158,9 @@ static void a_damaged_row_is_ignored(void **state)
 	assert_true(is_behind());
 }
 
-/** Rows of noise, most with a valid checksum and this directory's cluster. The last may be short. */
+/**
+ * Rows of noise, most with a valid checksum and this directory's cluster. The last may be short.
+ */
 static void write_noise(unsigned *seed)
 {
 	size_t rows = (size_t)rand_r(seed) % 10;
