@@ -41,9 +41,9 @@ struct comparison {
 };
 
 enum verdict {
-	SHARED, /* the cluster has this record, or has deleted it and has a later one of the node's */
-	LACKED, /* it has another record at this offset, or none yet */
-	UNKNOWN, /* it has deleted what it had at this offset, and has no later record of the node's */
+	SHARED,	 /* the cluster has this record, or has deleted it and has a later one */
+	LACKED,	 /* it has another record at this offset, or none yet */
+	UNKNOWN, /* it has deleted this offset, and has no later record of the node */
 };
 
 static bool has_record(const struct comparison *comparison, const struct quorate_record *record)
@@ -54,8 +54,8 @@ static bool has_record(const struct comparison *comparison, const struct quorate
 }
 
 /**
- * True if all survivors have described their logs, and none has this one. The client cannot conclude
- * that, because it still counts the lost nodes.
+ * True if all survivors have described their logs, and none has this one. The client cannot
+ * conclude that, because it still counts the lost nodes.
  */
 static bool lacks_log(const struct comparison *comparison, const char *log)
 {

@@ -258,7 +258,9 @@ static enum qr_error replace_control_log(const struct appending *appending,
 	}
 	if (error == QR_OK)
 		error = append_control(appending, &session, "cluster.restore", "origin", origin);
-	/* The old log may come from such a recovery too. Only the slots get this node's own term. */
+	/*
+	 * The old log may come from such a recovery too. Only the slots get this node's own term.
+	 */
 	restored->group.term = qr_later(restored->group.term, decree->term + TERM_GAP);
 	return error;
 }

@@ -10,7 +10,9 @@
 
 #include <sys/stat.h>
 
-/** Returns the configuration with which the restored node will start, or NULL if that is unknown. */
+/**
+ * Returns the configuration with which the restored node will start, or NULL if that is unknown.
+ */
 static const struct dp_config *find_config(const struct restore *restore)
 {
 	const struct tool_options *options = restore->options;

@@ -71,7 +71,8 @@ static bool has_broken_base(const struct tool_round *round, const struct archive
 
 /**
  * A leader knows all earlier commits only once it has committed an entry of its own term. A log
- * that has gone back repeats its indexes and terms, so a row counts only after a check of its digest.
+ * that has gone back repeats its indexes and terms, so a row counts only after a check of its
+ * digest.
  */
 static void confirm(const struct tool_round *round, const struct job *job)
 {
