@@ -433,12 +433,13 @@ def lose_machine(operator, node):
     model.logs[name] = model.deleted.pop(name)
     model.logs[name].may_be_gone = True  # The restore may fail, but a log that appears must be whole.
   site.stop([node], is_crash=True)
+  restore_s = RESTORE_FAILS_AFTER_S if names else 0  # The autopilot waits for that operation too.
   if operator.chance(0.5):
     operator.achieve("cluster", "autopilot", "on", "--dead-after", "5s")
     site.wait(lambda: (groups := site.status()["groups"]) and all(group["leader"] and node not in [each["node"] for each in group["followers"]]
-                                                                  for group in groups), f"the autopilot replaces node {node}")
+                                                                  for group in groups), f"the autopilot replaces node {node}", restore_s)
     operator.achieve("cluster", "autopilot", "off")
-  wait_operations(operator, RESTORE_FAILS_AFTER_S if names else 0)
+  wait_operations(operator, restore_s)
 
 
 def retire(operator):
