@@ -293,13 +293,13 @@ gate_tests = [
   'compaction_limits', 'counts', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
   'partition', 'pause', 'recover', 'recover_control', 'recover_layout', 'recover_return', 'recover_tickets', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
-  'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections', 'revisions', 'founders',
+  'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections', 'revisions', 'founders', 'older_copies', 'recover_retention',
 ]
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
   'kafka_wide', 'machine_restores', 'machine_survivors', 'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
-  'kafka_flink', 'kafka_spark', 'kubernetes', 'drill', 'recover_retention',
+  'kafka_flink', 'kafka_spark', 'kubernetes', 'drill',
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
   'bench_packets', 'bench_peers', 'bindings', 'bonds', 'bundle', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
   'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',
