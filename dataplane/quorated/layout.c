@@ -71,9 +71,10 @@ static void run_daemon(const struct dp_command_server *server, char *rest, char 
 		return;
 	}
 	(void)!dp_lines_number(dp_lines_word(&rest), UINT8_MAX, &read_back);
-	for (qr_nodes left = server->hosted; left != 0;)
+	for (qr_nodes left = server->hosted; left != 0;) {
 		dp_process_note_daemon(server->process, qr_nodes_take(&left), (uint8_t)level,
 				       (uint8_t)read_back);
+	}
 	dp_say(answer, "ok\n");
 }
 

@@ -33,9 +33,10 @@ static void find_prefixes(uint64_t cluster, const char *data, const char *config
 			  strncmp(real, of[BESIDE_DATA], length) == 0 && real[length] == '/';
 
 	if (has_joined || fnmatch("/var/lib/quorate/*", data, 0) == 0 ||
-	    fnmatch("/etc/quorate/*", config, 0) == 0)
+	    fnmatch("/etc/quorate/*", config, 0) == 0) {
 		(void)snprintf(of[IN_PACKAGE], PATH_MAX, "/var/lib/quorate-witness/%016" PRIx64,
 			       cluster);
+	}
 	if (has_joined || config[0] == '/') /* a symbolic link may soon have another target */
 		(void)snprintf(real, PATH_MAX, "%s", has_joined ? "" : config);
 }

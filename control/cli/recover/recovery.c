@@ -106,9 +106,10 @@ struct peers {
 static void add_peer(struct peers *peers, qr_node node, struct qr_ip ip, uint16_t port)
 {
 	QR_ASSERT(peers->count < CTL_RECOVERY_ASKS_MAX);
-	if (!qr_nodes_has(peers->skipped, node))
+	if (!qr_nodes_has(peers->skipped, node)) {
 		peers->asks[peers->count++] =
 			(struct dp_ask){ip, port, node, WIRE_STATUS, .first = WIRE_REPLICA_ROWS};
+	}
 }
 
 /** Take a line of `quorate-log list-nodes`. */

@@ -191,14 +191,11 @@ static void abandon_if_stranded(struct ctl_archiver *archiver, const struct ctl_
 		is_stranded &= ctl_cluster_present(member) == 0 ||
 			       !archiver->archive.nodes[member->endpoint.node].is_admitted;
 	}
-	if (!is_stranded) {
-		archiver->stranded_ns = 0;
-	} else if (archiver->stranded_ns == 0) {
+	if (archiver->stranded_ns == 0)
 		archiver->stranded_ns = ctl_clock_now();
-	} else if (ctl_clock_now() - archiver->stranded_ns >= ADMISSION_NS &&
-		   restart_timeline(archiver, archiver->archive.timeline)) {
+	if (!is_stranded || (ctl_clock_now() - archiver->stranded_ns >= ADMISSION_NS &&
+			     restart_timeline(archiver, archiver->archive.timeline)))
 		archiver->stranded_ns = 0;
-	}
 }
 
 /**

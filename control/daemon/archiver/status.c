@@ -169,9 +169,10 @@ static void describe(const struct ctl_daemon *daemon, const struct ctl_state_arc
 		progress.newest_ms == 0 && ctl_clock_wall_ms() - daemon->started_ms < LATE_GRACE_MS;
 
 	ENABLED(CTL_SET);
-	if (progress.damage[0] != '\0')
+	if (progress.damage[0] != '\0') {
 		ctl_json_append(problems, json_sprintf(CTL_ARCHIVE_DAMAGED "%s%s", progress.damage,
 						       cost_of(progress.damage)));
+	}
 	if (progress.gap[0] != '\0')
 		ctl_json_append(problems, json_sprintf(CTL_ARCHIVE_GAP "%s", progress.gap));
 	warn_of_recall(daemon, cluster, problems);

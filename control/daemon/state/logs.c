@@ -151,6 +151,12 @@ void ctl_state_log_free(struct ctl_state_log *log)
 	free(log);
 }
 
+/** Where the group belongs among the first `count` owners. */
+static uint32_t owner_place(const struct ctl_state *state, uint32_t count, qr_group group)
+{
+	return QR_BISECT(i, count, state->owners[i].group <= group);
+}
+
 void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 {
 	qr_group end = ctl_state_last_group(log) + 1;
@@ -160,7 +166,7 @@ void ctl_state_log_add(struct ctl_state *state, struct ctl_state_log *log)
 
 	QR_ASSERT(log->partition_count <= CTL_STATE_GROUPS_MAX - state->group_count);
 	for (uint32_t p = log->partition_count, old = state->group_count; p-- > 0;) {
-		uint32_t at = QR_BISECT(i, old, state->owners[i].group <= log->partitions[p].group);
+		uint32_t at = owner_place(state, old, log->partitions[p].group);
 
 		memmove(state->owners + at + p + 1, state->owners + at,
 			(old - at) * sizeof(state->owners[0]));

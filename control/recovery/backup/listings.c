@@ -28,9 +28,10 @@ int tool_list_nodes(const struct tool_options *options)
 	for (const struct store_node *node = nodes.list; node != nodes.list + nodes.count; node++) {
 		char ip[INET6_ADDRSTRLEN];
 
-		if (!node->is_gone)
+		if (!node->is_gone) {
 			(void)printf("%u %u %s\n", node->node, node->host_port,
 				     qr_ip_print(node->host_ip, ip));
+		}
 	}
 	return TOOL_OK;
 }
@@ -57,9 +58,10 @@ static void list_group(const struct tool_directory *directory, qr_group group)
 			(void)printf("0 %" PRIu64 " 0\n", replica.last.offset);
 		tool_replica_close(&replica);
 	}
-	if (error != QR_NOT_FOUND)
+	if (error != QR_NOT_FOUND) {
 		tool_complain("group %u is not compared to its end: %s", group,
 			      qr_error_text(error));
+	}
 }
 
 int tool_list_records(const struct tool_options *options)

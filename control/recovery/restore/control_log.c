@@ -61,9 +61,10 @@ static enum qr_error read_mode(struct job *job)
 		     ? !seal_mode_read(job->policy.text, mode)
 		     : job->options->has_key && store_policy_is_awaited(job->node.fd))) {
 		*mode = SEAL_MODE_REQUIRED;
-		if (job->options->check)
+		if (job->options->check) {
 			(void)printf("This node does not know the security mode, so the cluster "
 				     "will require credentials.\n");
+		}
 	}
 	return error;
 }

@@ -247,9 +247,10 @@ static enum qr_error replace_control_log(const struct appending *appending,
 	/* If the nodes disagree about the mode, the log with the stricter one wins. */
 	restored->group.term += TERM_GAP + decree->mode;
 	(void)snprintf(origin, sizeof(origin), "%016x", STORE_ORIGIN_UNCLAIMED);
-	if (error == QR_OK)
+	if (error == QR_OK) {
 		error = tool_decree_write_voters(restored, decree->nodes, appending->time_ns,
 						 appending->last);
+	}
 	if (error == QR_OK)
 		error = append_session(appending, gone, &session.session);
 	if (error == QR_OK && decree->mode != SEAL_MODE_OFF) {

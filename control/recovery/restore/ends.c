@@ -90,9 +90,10 @@ static bool may_have_limit(const struct restore *restore, const struct copy *con
 	for (uint32_t l = 0; config != NULL && l < config->log_count; l++) {
 		const struct qr_log_settings *own = &config->logs[l].settings;
 
-		if (group - config->logs[l].first_group < config->logs[l].partitions)
+		if (group - config->logs[l].first_group < config->logs[l].partitions) {
 			return (own->retention_bytes | own->retention_age_ms | own->compaction) !=
 			       0;
+		}
 	}
 	return group < QR_CREATED_FIRST;
 }

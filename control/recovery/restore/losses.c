@@ -131,9 +131,10 @@ static void find_missing_logs(struct restore *restore)
 
 	tool_names_init_from(&restore->names, &restore->layout.roster,
 			     wants_all ? restore->cluster : 0);
-	if (wants_all && restore->layout.sections.size_bytes != 0)
+	if (wants_all && restore->layout.sections.size_bytes != 0) {
 		tool_names_add_sections(&restore->names,
 					(const char *)restore->layout.sections.data);
+	}
 	TOOL_EACH (const struct tool_name, name, restore->names.partitions) {
 		if (tool_restore_find_copy(restore, name->group) == NULL)
 			note_missing(restore, name->text);

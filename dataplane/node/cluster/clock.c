@@ -421,9 +421,10 @@ struct qr_guarded_clock dp_clock_guarded(const struct dp_core *core, const struc
 		return (struct qr_guarded_clock){0};
 	if (clock->earlier.size_ns != 0) {
 		/* Unless the clocks have stepped again, they have been steady since that leap. */
-		if (clock->leap_ns == 0 && clock->stepped_ns == clock->since_ns)
+		if (clock->leap_ns == 0 && clock->stepped_ns == clock->since_ns) {
 			guarded.steady_ns =
 				guarded.now_ns - qr_earlier(clock->earlier.at_ns, guarded.now_ns);
+		}
 		guarded.leap_ns = qr_later(guarded.leap_ns, clock->earlier.size_ns);
 	}
 	if (known_ns < SETTLED_NS) /* the start counts as a leap of unknown size */

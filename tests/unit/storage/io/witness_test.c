@@ -171,8 +171,8 @@ static void write_noise(unsigned *seed)
 
 		for (size_t at = 0; at < ROW_BYTES; at++)
 			row[at] = (uint8_t)rand_r(seed);
-		memcpy(row, "QRW1", 4);
-		row[15] &= 0x3f; /* leave incarnations for the next starts */
+		store_put_u32(row, 0x31575251); /* "QRW1" */
+		row[15] &= 0x3f;		/* leave incarnations for the next starts */
 		store_put_u64(row + 16, rand_r(seed) % 4 != 0 ? 77 : 78);
 		if (rand_r(seed) % 2 == 0) {
 			struct qr_writer writer = qr_writer_over(row + 24, 28);
@@ -183,9 +183,10 @@ static void write_noise(unsigned *seed)
 			store_put_u32(row + 4, qr_crc32c_around(row, ROW_BYTES, 4));
 		assert_int_equal(pwrite(fd, row, ROW_BYTES, (off_t)(r * ROW_BYTES)), ROW_BYTES);
 	}
-	if (rows != 0 && rand_r(seed) % 2 == 0)
+	if (rows != 0 && rand_r(seed) % 2 == 0) {
 		assert_int_equal(
 			ftruncate(fd, (off_t)(rows * ROW_BYTES) - rand_r(seed) % ROW_BYTES), 0);
+	}
 }
 
 static void a_start_overcomes_any_file(void **state)
