@@ -810,6 +810,16 @@ static void find_irreplaceable(const struct ctl_cluster *cluster, struct ctl_fin
 
 /* ---- what replicas say of themselves ---- */
 
+/** Ask every replica, because a leader of the previous release does not report it. */
+static bool is_closed(const struct ctl_cluster *cluster, qr_group group)
+{
+	CTL_FOR_REPLICAS (replica, cluster, group) {
+		if (replica->health.is_closed)
+			return true;
+	}
+	return false;
+}
+
 /* Closing cannot be undone, so only the end of the deletion helps. One finding for each log. */
 static void find_closed(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
@@ -819,7 +829,7 @@ static void find_closed(const struct ctl_cluster *cluster, struct ctl_findings *
 		const struct wire_partition *partition = &cluster->partitions[i];
 		const struct ctl_replica *leader = ctl_cluster_leader(cluster, partition->group);
 
-		if (leader == NULL || !leader->health.is_closed ||
+		if (leader == NULL || !is_closed(cluster, partition->group) ||
 		    strcmp(told, partition->name) == 0)
 			continue;
 		told = partition->name;

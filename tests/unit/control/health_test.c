@@ -582,6 +582,15 @@ static void a_leader_that_few_follow_is_none(void **state)
 	expect_problem("events/0 has no leader: 3 of its 3 voters answer, 2 are needed");
 }
 
+/* A leader of the previous release does not say so. */
+static void a_follower_shows_that_a_log_is_closed(void **state)
+{
+	(void)state;
+	for (uint32_t i = 0; i < 3; i++)
+		replicas[i].health.is_closed = replicas[i].group.role == QR_ROLE_FOLLOWER;
+	expect_problem("events/0 is closed");
+}
+
 /* They answer and count for nothing: asking again would not help. */
 static void voters_that_have_lost_their_data_are_not_enough(void **state)
 {
@@ -893,6 +902,7 @@ int main(void)
 		cmocka_unit_test_setup(a_majority_on_one_of_several_machines_is_a_warning, set_up),
 		cmocka_unit_test_setup(a_leader_that_few_follow_is_none, set_up),
 		cmocka_unit_test_setup(voters_that_have_lost_their_data_are_not_enough, set_up),
+		cmocka_unit_test_setup(a_follower_shows_that_a_log_is_closed, set_up),
 		cmocka_unit_test_setup(an_only_voter_is_reported_without_others, set_up),
 		cmocka_unit_test_setup(a_log_without_hard_state_that_is_kept_is_not_given_up,
 				       set_up),
