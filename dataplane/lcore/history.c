@@ -109,6 +109,7 @@ bool dp_host_watch_history(struct dp_host *host)
 		if (store_history_save(&host->directory, &next.history, &host->cause) != QR_OK)
 			return false; /* The logs report a full or failing disk. */
 		dp_host_publish(host, next);
+		dp_host_secure_history(host);
 		store_history_share(host->process->config.run_dir, host->node, &next.history);
 	} else if (is_open && next.history.origin == 0 && !heard.has_entries) {
 		/* The node joins the next history that is offered. */

@@ -185,6 +185,8 @@ QR_MUST_USE enum qr_error dp_process_load_keys(struct dp_process *process,
 					       struct dp_problem *problem);
 /** The first `security` of host.published, for the cores that are to be made; NULL without keys. */
 void dp_host_begin_security(struct dp_host *host);
+/** An empty node has adopted a history: refuse the tickets from before its restore. */
+void dp_host_secure_history(struct dp_host *host);
 /** The keys or the policy have changed. */
 void dp_host_publish_security(struct dp_host *host);
 void dp_host_close_security(struct dp_host *host);

@@ -28,6 +28,7 @@ struct dp_host_security {
 	struct seal_policy told;       /* the same, unless the disk has failed */
 	bool began_untold;
 	bool began_with_key;
+	bool lacks_revocations; /* it began without a policy, and no daemon has told one */
 	uint64_t certificate_expiry_s;
 	uint64_t version;
 	struct qr_limiter limiter;
@@ -59,6 +60,7 @@ enum qr_error dp_host_load_policy(struct dp_host *host, struct dp_problem *probl
 				 store_policy_is_awaited(host->directory.fd);
 	if (security->began_untold)
 		security->told.floor = UNTOLD_FLOOR;
+	security->lacks_revocations = security->stored.serial == 0;
 	security->remembered = security->told;
 	return QR_OK;
 }
@@ -116,20 +118,29 @@ static const struct dp_security *next_version(struct dp_host *host)
 	return next;
 }
 
+/** Refuse the tickets from before the restore. Returns true if that has changed the policy. */
+static bool void_earlier_tickets(struct dp_host *host)
+{
+	struct dp_host_security *security = host->security;
+	uint64_t floor = restored_floor(&host->published->history);
+	struct dp_problem ignored; /* the floor holds in memory, and a daemon tells it again */
+
+	if (host->process->config.control_nodes == 0 || security->told.floor >= floor)
+		return false;
+	security->told.floor = security->remembered.floor = floor;
+	if (security->stored.serial != 0)
+		(void)remember(host, &ignored);
+	return true;
+}
+
 void dp_host_begin_security(struct dp_host *host)
 {
-	const struct qr_history *history = &host->published->history;
 	struct dp_host_security *security = host->security;
 	struct dp_problem ignored; /* a full disk does not keep a node from starting */
 
 	/* Until a daemon tells the policy, the node only has the one that a restore has written. */
-	if (host->process->config.control_nodes != 0 &&
-	    security->told.floor < restored_floor(history) &&
-	    (security->stored.serial == 0 || qr_history_is_open(history))) {
-		security->told.floor = security->remembered.floor = restored_floor(history);
-		if (security->stored.serial != 0)
-			(void)remember(host, &ignored);
-	}
+	if (security->lacks_revocations || qr_history_is_open(&host->published->history))
+		(void)void_earlier_tickets(host);
 	if (host->process->keys.ring.count == 0)
 		return;
 	security->began_with_key = true;
@@ -166,6 +177,13 @@ void dp_host_publish_security(struct dp_host *host)
 	seal_wipe(before, sizeof(*before));
 }
 
+void dp_host_secure_history(struct dp_host *host)
+{
+	if (host->security->lacks_revocations && void_earlier_tickets(host) &&
+	    host->published->security != NULL)
+		dp_host_publish_security(host);
+}
+
 const struct seal_policy *dp_host_policy(const struct dp_host *host)
 {
 	return &host->security->remembered;
@@ -179,6 +197,7 @@ enum qr_error dp_host_set_policy(struct dp_host *host, const struct seal_policy 
 				 "node %u has no key: copy the cluster's key file to %s",
 				 host->node, host->process->config.security_key);
 	}
+	host->security->lacks_revocations = false;
 	if (!dp_lines_is_same_policy(policy, &host->security->told)) {
 		host->security->told = *policy;
 		dp_host_publish_security(host);

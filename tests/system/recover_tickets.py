@@ -2,6 +2,7 @@
 """Restored nodes refuse the tickets from before the restore, also while no control daemon has run."""
 
 import contextlib
+import time
 
 import tap  # first: it makes scripts/ importable
 import callers
@@ -57,5 +58,23 @@ def test_secured_by_file():
   with_each_source("required")
 
 
+def test_empty_node():
+  """An empty node that joins the restored history refuses them too"""
+  with running(security="required") as nodes:
+    file = back_up(nodes, nodes.leader("_control"), "new")
+    halt(nodes, nodes.daemons, 1, 2, 3)
+    for node in nodes.nodes:
+      restoring.wipe(nodes, node)
+    restored_ms = int(time.time()) * 1000
+    for node in (1, 2):
+      recover(nodes, node, file, "--yes")
+    nodes.start()
+    site = callers.Site(nodes, nodes.daemons)
+    for _ in range(2):
+      wait_for(lambda: int(site.administer(3, "policy get").split()[2]) >= restored_ms, 20, "node 3 voids the earlier tickets")
+      nodes.stop(3)
+      nodes.start(3)
+
+
 if __name__ == "__main__":
-  tap.run([test_secured_by_command, test_secured_by_file])
+  tap.run([test_secured_by_command, test_secured_by_file, test_empty_node])
