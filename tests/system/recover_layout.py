@@ -144,6 +144,8 @@ def test_files_that_hide_logs():
       check(text in (said := recover(nodes, 1, file, "--yes", "--incomplete", *edited(nodes, (old, new)), status=1)), said)
     said = recover(nodes, 1, file, "--dry-run", *edited(nodes, ("[log demo]", "[log demo]\ncompaction = on")), status=1)
     equal(said.count("It had compaction = off"), 1, said)
+    said = recover(nodes, 1, nameless, "--dry-run", *edited(nodes, ("[log demo]", "[log demo]\nretention_age = 1h")))
+    check("[log demo] MAY DELETE RESTORED RECORDS by its retention_age" in said, said)
     section = re.search(r"\[log other\][^[]*", pathlib.Path(nodes.config).read_text())[0]
     for pair in ((section, ""), ("partitions = 2", "partitions = 1")):
       options = edited(nodes, pair)

@@ -150,6 +150,20 @@ static bool serves_all_logs(const struct restore *restore, const struct store_se
 	return serves;
 }
 
+/** A source without a layout cannot show that the cluster had these settings too. */
+static void print_unchecked_settings(const struct dp_config *config)
+{
+	for (const struct dp_log_config *log = config->logs;
+	     log != config->logs + config->log_count; log++) {
+		if (log->settings.retention_age_ms == 0 && log->settings.compaction == 0)
+			continue;
+		(void)printf("[log %s] MAY DELETE RESTORED RECORDS by its %s: the source does not "
+			     "record the cluster's value, so check it.\n",
+			     log->name,
+			     log->settings.retention_age_ms != 0 ? "retention_age" : "compaction");
+	}
+}
+
 enum qr_error tool_sections_check_file(struct restore *restore)
 {
 	const struct dp_config *config = find_config(restore);
@@ -172,6 +186,8 @@ enum qr_error tool_sections_check_file(struct restore *restore)
 		(void)printf("THE BACKUP DOES NOT NAME ITS LOGS, so the [log] sections get its "
 			     "groups in their order: check the names and sizes above.\n");
 	}
+	if (restore->layout.sections.size_bytes == 0 && restore->options->survivor == NULL)
+		print_unchecked_settings(config);
 	archive_buffer_add(&text, "", 1);
 	check.text = (const char *)text.data;
 	if (!store_section_check_places(&check)) {
