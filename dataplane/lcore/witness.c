@@ -18,6 +18,8 @@
 #include <unistd.h>
 
 #define ADVANCE_NS (2 * QR_SECOND)
+/* A row without votes proves nothing, so the first interval looks for votes this often. */
+#define FIRST_LOOKS 20u
 
 struct dp_host_witness {
 	struct store_witness file;
@@ -58,10 +60,12 @@ static void *keep_current(void *context)
 {
 	struct dp_host *host = context;
 	uint64_t marked_writes = 0;
+	uint32_t looks = 0;
 
-	for (struct timespec until = dp_time_deadline(ADVANCE_NS);
+	for (struct timespec until = dp_time_deadline(ADVANCE_NS / FIRST_LOOKS);
 	     sem_clockwait(&host->witness->stop, CLOCK_MONOTONIC, &until) != 0;
-	     until = dp_time_deadline(ADVANCE_NS)) {
+	     until = dp_time_deadline(looks < FIRST_LOOKS ? ADVANCE_NS / FIRST_LOOKS
+							  : ADVANCE_NS)) {
 		bool has_new_vote = false;
 		uint64_t writes = 0;
 
@@ -75,9 +79,11 @@ static void *keep_current(void *context)
 						note_vote(host, &view.status);
 			}
 		}
-		if (has_new_vote || writes != marked_writes)
+		looks += looks < FIRST_LOOKS;
+		if (has_new_vote || (looks == FIRST_LOOKS && writes != marked_writes)) {
 			advance(host);
-		marked_writes = writes;
+			marked_writes = writes;
+		}
 	}
 	return NULL;
 }
