@@ -356,6 +356,22 @@ static enum qr_error put_entries(struct upload *upload, struct job *job)
 	return error;
 }
 
+/** A trim that was decided before the archive began can free entries while a turn reads them. */
+static bool was_trimmed(struct tool_source *source)
+{
+	struct tool_replica now;
+	struct store_problem ignored;
+	bool has_moved;
+
+	if (tool_replica_look(&source->round->directory, source->partition->group, &now,
+			      &ignored) != QR_OK)
+		return false;
+	has_moved = source->replica.slot.serial != 0 &&
+		    now.slot.start.before > source->replica.slot.start.before;
+	tool_replica_close(&now);
+	return has_moved;
+}
+
 static enum qr_error take_turn(struct upload *upload, struct job *job)
 {
 	enum qr_error error;
@@ -367,7 +383,7 @@ static enum qr_error take_turn(struct upload *upload, struct job *job)
 	if (error == QR_OK)
 		error = put_entries(upload, job);
 	tool_replica_close(&upload->source.replica);
-	return error;
+	return error == QR_CORRUPT && was_trimmed(&upload->source) ? QR_AGAIN : error;
 }
 
 /** Give each job a turn while time remains. Returns how many jobs are left. */
