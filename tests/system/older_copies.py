@@ -9,6 +9,7 @@ import subprocess
 import time
 
 import archiving
+import controld
 import tap
 from cluster import Daemons, wait_for
 from directory import LONG_S, append, read, role_of, witness
@@ -321,6 +322,37 @@ def a_sole_voter_with_a_standby():
     equal(read(nodes), ["one", "three"], "the log")
 
 
+def a_log_that_the_copy_lacks():
+  """a log that came after the copy stays closed, and each of the manual's two ways ends that"""
+  with tap.small_cluster({"control": {"nodes": "1,2,3"}}) as nodes, controld.Daemons(nodes) as daemons:
+    def restart(change):
+      daemons.stop(3)
+      nodes.stop(3)
+      change(nodes, 3)
+      nodes.start(3)
+      daemons.start(3)
+
+    nodes.start()
+    daemons.start()
+    daemons.wait_ready()
+    restart(copy)
+    daemons.wait_ready()
+    for log in ("deleted", "emptied"):
+      nodes.quorate("log", "create", log, "--nodes", "3")
+      nodes.quorate("append", log, input=b"lost\n")
+    restart(put_back)
+    wait_status(nodes, "A log's only replica is missing")
+    nodes.quorate("log", "delete", "deleted", "--force", "--unchecked", "--yes")  # The other log cannot be asked for its transactions.
+    for node in nodes.nodes:
+      daemons.stop(node)
+    nodes.stop()
+    recover_together(nodes, dict.fromkeys(nodes.nodes, ("--survivors", "1,2,3", "--yes")))
+    nodes.start()
+    daemons.start()
+    nodes.wait_healthy()
+    nodes.quorate("append", "emptied", input=b"new\n")
+
+
 def the_whole_machine():
   """if the witness goes back too, status reports the loss when a node with the records returns"""
   with tap.small_cluster() as nodes:
@@ -338,4 +370,4 @@ def the_whole_machine():
 
 if __name__ == "__main__":
   tap.run([a_snapshot, the_old_disk, a_snapshot_before_a_crash, no_false_alarm, no_disk_was_mounted, a_sole_replica, an_archived_sole_replica, a_later_log,
-           all_went_back, a_backup_of_a_sole_voter, a_copy_among_survivors, a_sole_voter_with_a_standby, the_whole_machine])
+           all_went_back, a_backup_of_a_sole_voter, a_copy_among_survivors, a_sole_voter_with_a_standby, a_log_that_the_copy_lacks, the_whole_machine])
