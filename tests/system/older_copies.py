@@ -346,7 +346,7 @@ def a_log_that_the_copy_lacks():
     for node in nodes.nodes:
       daemons.stop(node)
     nodes.stop()
-    recover_together(nodes, dict.fromkeys(nodes.nodes, ("--survivors", "1,2,3", "--yes")))
+    recover_together(nodes, dict.fromkeys(nodes.nodes, ("--survivors", "1,2,3", "--up-to-damage", "--yes")))
     nodes.start()
     daemons.start()
     nodes.wait_healthy()
