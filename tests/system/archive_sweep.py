@@ -37,7 +37,7 @@ class Site:
     self.starts = dict.fromkeys(self.values, 0)
     self.history = {}  # (timeline, time of a round): the records of each log
     self.timeline, self.now_s = None, 0
-    self.unserved = None  # a log of which the rounds upload nothing, as if its nodes' daemons were down
+    self.unserved = None  # a log of which the rounds upload nothing: they only confirm it, as a follower whose turn never comes
     self.replicas = {}  # by log: the status that the latest round was given
     self.cut = self.offloaded_end = 0  # offsets of the log `long`: whole volumes lie before the first, and between the two
 
@@ -90,8 +90,8 @@ class Site:
     def row(log, replica):
       kept = self.starts.get(log, 0)
       offloaded_end = self.offloaded_end if log == "long" and kept < self.offloaded_end else 0
-      local = 0 if log == self.unserved else min(replica["commit"], replica["durable"])
-      return [self.groups[log], log, 0, 0, local, replica["term"], replica["commit"], wanted, kept, offloaded_end]
+      rank = 10**6 if log == self.unserved else 0
+      return [self.groups[log], log, 0, rank, min(replica["commit"], replica["durable"]), replica["term"], replica["commit"], wanted, kept, offloaded_end]
 
     # A client does not wait for its session to close. That entry may come after the last round that served the log, and no round could confirm it.
     self.replicas |= {group["log"]: group["replicas"][0] for group in self.nodes.status()["groups"] if group["log"] != self.unserved}
