@@ -178,9 +178,12 @@ void sim_oracle_sent(struct sim_world *world, qr_node node, struct qr_span datag
 	while (wire_next_unpacked(&messages, &rows, &message) == QR_OK) {
 		struct qr_message raft;
 		struct wire_ack ack;
+		bool is_raft = message.type == WIRE_RAFT && wire_get_raft(&message, &raft) == QR_OK;
 
-		check_hosted(world, node, message.group);
-		if (message.type == WIRE_RAFT && wire_get_raft(&message, &raft) == QR_OK) {
+		/* Any node answers an empty founder from its roster. Term 0 promises nothing. */
+		if (!is_raft || raft.kind != QR_MESSAGE_RECALL_REPLY || raft.term != 0)
+			check_hosted(world, node, message.group);
+		if (is_raft) {
 			raft.to = to;
 			check_raft(world, node, message.group, &raft);
 		}
