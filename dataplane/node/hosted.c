@@ -187,15 +187,6 @@ static void vacate(struct dp_core *core, struct dp_group *group)
 
 /* ---- applying the roster ---- */
 
-const struct dp_partition *dp_roster_partition(const struct dp_roster *roster, qr_group group)
-{
-	uint32_t at = QR_SEARCH(roster->partitions, roster->count, config.group, group);
-
-	if (at == roster->count || roster->partitions[at].config.group != group)
-		return NULL;
-	return &roster->partitions[at];
-}
-
 /** A log's only replica was lost. But the log has other hosts now, so they can fill it. */
 static void retry_lost_replica(struct dp_core *core, struct dp_group *group,
 			       const struct dp_group_config *next)

@@ -146,3 +146,17 @@ struct dp_partition_limits dp_core_limits(const struct dp_core_config *config)
 	return (struct dp_partition_limits){config->sessions_max,
 					    rows > QR_CURSORS_SMALL ? rows : QR_CURSORS_SMALL};
 }
+
+const struct dp_partition *dp_roster_partition(const struct dp_roster *roster, qr_group group)
+{
+	uint32_t at = QR_SEARCH(roster->partitions, roster->count, config.group, group);
+
+	if (at == roster->count || roster->partitions[at].config.group != group)
+		return NULL;
+	return &roster->partitions[at];
+}
+
+bool dp_core_is_recovered(const struct dp_core *core)
+{
+	return core->recovering == 0 && core->hosted.version != 0;
+}

@@ -382,11 +382,6 @@ bool dp_core_is_stopped(const struct dp_core *core)
 	return core->stopping && !writing && (!leading || core->now_ns >= core->stop_at_ns);
 }
 
-bool dp_core_is_recovered(const struct dp_core *core)
-{
-	return core->recovering == 0 && core->hosted.version != 0;
-}
-
 uint32_t dp_core_ready_segments(const struct dp_core *core)
 {
 	uint32_t fewest = UINT32_MAX;
