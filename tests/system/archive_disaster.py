@@ -170,6 +170,7 @@ def held_back():
     check("--incomplete" in nodes.quorate_log("restore", "--dry-run", *options, status=1), "the option is not offered")
     rebuild(nodes, daemons, *options, "--incomplete")
     equal([len(glob.glob(f"{nodes.data(node)}/group-00000002")) for node in nodes.nodes], [0, 0, 1], "the replicas of the lonely log")
+    daemons.start()  # A restore writes no roster for a time at which a log had just changed.
     nodes.wait_healthy()
     equal([read(nodes, "lonely"), read(nodes, "demo")], [[1], [2]], "the records")
 
