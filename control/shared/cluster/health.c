@@ -240,7 +240,7 @@ static void find_cut_off(const struct ctl_member *member, struct ctl_findings *f
 }
 
 /* The word in front of the numbers of these nodes. */
-static const char *some(qr_nodes nodes)
+const char *ctl_health_noun(qr_nodes nodes)
 {
 	return qr_nodes_count(nodes) == 1 ? "node" : "the nodes";
 }
@@ -254,7 +254,7 @@ static void find_unknown(const struct wire_partition *partition, qr_nodes presen
 	if (away != 0) {
 		ctl_findings_add(findings,
 				 "%s/%u has no leader: none of its members answers; start %s %s",
-				 partition->name, partition->partition, some(away),
+				 partition->name, partition->partition, ctl_health_noun(away),
 				 ctl_units_nodes(away).text);
 	} else if (lost != 0) {
 		ctl_findings_add(findings,
@@ -347,7 +347,7 @@ static bool find_lone_founder(const struct ctl_cluster *cluster,
 		"%s/%u is on node %u alone, whose directory is empty: whether it was lost is known "
 		"when node %u has heard from %s %s; start quorated there, or, if no node of this "
 		"cluster has ever served, restart node %u with --new-cluster",
-		partition->name, partition->partition, node, node, some(awaited),
+		partition->name, partition->partition, node, node, ctl_health_noun(awaited),
 		ctl_units_nodes(awaited).text, node);
 	return true;
 }
@@ -375,7 +375,7 @@ static bool find_founding(const struct ctl_cluster *cluster, const struct wire_p
 		"%s "
 		"%s had it before; start quorated there, or, if no node of this cluster has ever "
 		"served, restart one of the others with --new-cluster",
-		partition->name, partition->partition, some(awaited),
+		partition->name, partition->partition, ctl_health_noun(awaited),
 		ctl_units_nodes(awaited).text);
 	return true;
 }
@@ -623,7 +623,7 @@ static void find_renamed(const struct ctl_cluster *cluster, struct ctl_findings 
 			 "renamed, added or removed log only at times; give every machine's file "
 			 "the same sections, with 'renamed_from' after a rename, and restart the "
 			 "nodes and daemons that have not read them",
-			 some(same), ctl_units_nodes(same).text, some(others),
+			 ctl_health_noun(same), ctl_units_nodes(same).text, ctl_health_noun(others),
 			 ctl_units_nodes(others).text);
 }
 
@@ -724,13 +724,14 @@ static void find_non_voter(const struct ctl_cluster *cluster, const struct ctl_r
 			"%s on node %u has lost its hard state and does not vote, because it "
 			"cannot ask %s %s, which lost it too: take all but one of them out with "
 			"'quorate member remove', and add them again when that one votes",
-			name.text, replica->node, some(lost), ctl_units_nodes(lost).text);
+			name.text, replica->node, ctl_health_noun(lost),
+			ctl_units_nodes(lost).text);
 	} else if (replica->health.waits_for != 0) {
 		ctl_findings_add(
 			findings,
 			"%s on node %u %s and does not vote until it is filled and has heard from "
 			"%s %s: check that quorated runs there%s",
-			name.text, replica->node, cause, some(replica->health.waits_for),
+			name.text, replica->node, cause, ctl_health_noun(replica->health.waits_for),
 			nodes.text, kept);
 	} else {
 		ctl_findings_add(findings,
@@ -806,147 +807,8 @@ static void find_irreplaceable(const struct ctl_cluster *cluster, struct ctl_fin
 			findings,
 			"%s/%u accepts appends, but too few voters are left to elect another "
 			"leader; do not restart node %u, and bring back %s %s",
-			partition->name, partition->partition, leader->node, some(away),
+			partition->name, partition->partition, leader->node, ctl_health_noun(away),
 			ctl_units_nodes(away).text);
-	}
-}
-
-/* ---- what replicas say of themselves ---- */
-
-/** Ask every replica, because a leader of the previous release does not report it. */
-static bool is_closed(const struct ctl_cluster *cluster, qr_group group)
-{
-	CTL_FOR_REPLICAS (replica, cluster, group) {
-		if (replica->health.is_closed)
-			return true;
-	}
-	return false;
-}
-
-/* Closing cannot be undone, so only the end of the deletion helps. One finding for each log. */
-static void find_closed(const struct ctl_cluster *cluster, struct ctl_findings *findings)
-{
-	const char *told = "";
-
-	for (uint32_t i = 0; i < cluster->partition_count; i++) {
-		const struct wire_partition *partition = &cluster->partitions[i];
-		const struct ctl_replica *leader = ctl_cluster_leader(cluster, partition->group);
-
-		if (leader == NULL || !is_closed(cluster, partition->group) ||
-		    strcmp(told, partition->name) == 0)
-			continue;
-		told = partition->name;
-		ctl_findings_add(findings,
-				 "%s/%u is closed, and serves no client: the deletion of its log "
-				 "has not finished; %srun 'quorate log delete %s'",
-				 partition->name, partition->partition,
-				 leader->health.archive_wanted == WIRE_ARCHIVE_ALL
-					 ? "it waits for the archive, so repair that, and "
-					 : "",
-				 partition->name);
-	}
-}
-
-/* A leader that waits for another node has heard of newer settings there. One finding for all. */
-static void find_stale_settings(const struct ctl_cluster *cluster, struct ctl_findings *findings)
-{
-	struct ctl_affected stale = {0};
-	qr_nodes nodes = 0;
-
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *leader = &cluster->replicas[i];
-		qr_nodes awaited = leader->health.waits_for & ~qr_nodes_of(leader->node);
-
-		if (leader->group.role == CTL_ROLE_LEADER && awaited != 0) {
-			ctl_affected_add(&stale, leader->group.group);
-			nodes |= awaited;
-		}
-	}
-	if (stale.count == 0)
-		return;
-	ctl_findings_add(findings,
-			 "retention and compaction of %s are paused, because only %s %s had the "
-			 "newest settings; start quorated there, or any quorate-controld. If that "
-			 "does not help, change one of the log's settings with 'quorate log alter'",
-			 ctl_affected_name(cluster, &stale).text, some(nodes),
-			 ctl_units_nodes(nodes).text);
-}
-
-/* All replicas tell the same of it, as soon as they know: the first that does is enough. */
-static void find_diverged(const struct ctl_cluster *cluster, struct ctl_findings *findings)
-{
-	qr_group told = UINT32_MAX;
-
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *replica = &cluster->replicas[i];
-		const struct wire_health_group *health = &replica->health;
-		struct ctl_nodes_text nodes = ctl_units_nodes(health->diverged);
-
-		if (health->diverged == 0 || told == health->group)
-			continue;
-		told = health->group;
-		ctl_findings_add(
-			findings,
-			"%s HAS DIVERGED on %s %s: what was committed there is not what the other "
-			"replicas have, from record %llu (entry %llu) on or earlier; keep a copy "
-			"of its data, find the correct replica with 'quorate diff', and replace "
-			"the wrong replica ('quorate member replace'). After %s",
-			ctl_health_group_name(cluster, health->group).text, some(health->diverged),
-			nodes.text, (unsigned long long)health->differs_offset,
-			(unsigned long long)health->differs_index,
-			health->group == 0
-				? "'quorate recover --control-log', stop all nodes instead, and "
-				  "repeat it with one backup on every machine"
-				: "'quorate log continue', the returned node has records that were "
-				  "abandoned");
-	}
-}
-
-char *ctl_health_compaction_cause(enum qr_error error, qr_offset obstacle)
-{
-	const char *step = "check the partition's replicas and the daemon's memory";
-
-	if (obstacle != UINT64_MAX) {
-		return ctl_heap_print(
-			"it stops at offset %llu, %s, or trim the log",
-			(unsigned long long)obstacle,
-			error == QR_TOO_LARGE
-				? "whose record exceeds record_max; upgrade the node"
-				: "whose batch cannot be decoded; install its compression library");
-	}
-	if (error == QR_AGAIN) {
-		return ctl_heap_print("no control daemon has looked at it for 10 minutes; start "
-				      "quorate-controld there, or check its load");
-	}
-	if (error == QR_NO_SPACE)
-		step = "free space for one more copy of the live data";
-	if (error == QR_UNSUPPORTED)
-		step = "start all nodes of the log";
-	return ctl_heap_print("%s; %s", qr_error_text(error), step);
-}
-
-/* One finding for each node and cause, however many partitions share them. */
-static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findings *findings)
-{
-	qr_nodes told[UINT8_MAX + 1] = {0};
-
-	for (uint32_t i = 0; i < cluster->replica_count; i++) {
-		const struct ctl_replica *leader = &cluster->replicas[i];
-		uint8_t error = leader->health.compaction_error;
-		struct ctl_affected failing = {1, leader->group.group};
-		char *cause;
-
-		if (error == QR_OK || qr_nodes_has(told[error], leader->node))
-			continue;
-		told[error] |= qr_nodes_of(leader->node);
-		for (uint32_t j = i + 1; j < cluster->replica_count; j++) {
-			failing.count += cluster->replicas[j].node == leader->node &&
-					 cluster->replicas[j].health.compaction_error == error;
-		}
-		cause = ctl_health_compaction_cause((enum qr_error)error, leader->health.obstacle);
-		ctl_findings_add(findings, "the compaction of %s fails on node %u: %s",
-				 ctl_affected_name(cluster, &failing).text, leader->node, cause);
-		free(cause);
 	}
 }
 
@@ -1008,8 +870,5 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 	find_non_voters(cluster, ret_findings);
 	if (judges_links)
 		ctl_health_find_followers(cluster, ret_findings);
-	find_closed(cluster, ret_findings);
-	find_stale_settings(cluster, ret_findings);
-	find_diverged(cluster, ret_findings);
-	find_compactions(cluster, ret_findings);
+	ctl_health_find_reported(cluster, ret_findings);
 }

@@ -14,6 +14,7 @@ ctl_cluster_sources = files(
   'machines.c',
   'positions.c',
   'query.c',
+  'reported.c',
   'rules.c',
   'status_json.c',
   'stopping.c',
