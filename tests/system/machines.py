@@ -27,7 +27,7 @@ sys.path.insert(0, f"{CLIENT}/python")
 
 import quorate  # noqa: E402
 
-MACHINES = ("guarded", "stray", "used", "foreign", "copied", "large", "store", "book", "counter", "kept", "typed")
+MACHINES = ("guarded", "stray", "used", "foreign", "copied", "large", "store", "book", "counter", "kept", "typed", "closed")
 LOGS = ("demo", "trades", "wide:partitions=3,record_max=2M", "narrow:partitions=3,record_max=4K",
         *(f"{name}:partitions=3" for name in MACHINES))
 WARNINGS = logging.handlers.BufferingHandler(1000)
@@ -206,6 +206,16 @@ def guarded_outputs(nodes):
     check(refused.returncode == 2 and b"would publish outputs twice" in refused.stderr, f"{words}: {refused}")
 
 
+def clean_exits(nodes):
+  """an instance that closes while it moves the outputs' group leaves no transaction undecided"""
+  with connect(nodes) as client:
+    for command in (">trades", *"x" * 20):
+      with client.machine("closed", Tally()) as machine:
+        machine.submit(command).result(60)
+        wait_for(lambda: machine.is_elected, 60, "the election")
+      equal(json.loads(nodes.quorate("transaction", "list", "-o", "json").stdout), [], "undecided transactions")
+
+
 def wide_outputs(_):
   """outputs that together touch more partitions than a transaction can are published"""
   class Spray(Tally):
@@ -357,6 +367,6 @@ if __name__ == "__main__":
   if sys.argv[1:] == ["--measure"]:
     measure()
   else:
-    tap.run([refusals, wrong_results, foreign_records, stray_records, copied_commands, guarded_outputs, wide_outputs, an_outage, a_large_snapshot,
-             the_examples, the_tutorial, retention, rights, added_partitions],
+    tap.run([refusals, wrong_results, foreign_records, stray_records, copied_commands, guarded_outputs, clean_exits, wide_outputs, an_outage,
+             a_large_snapshot, the_examples, the_tutorial, retention, rights, added_partitions],
             lambda: tap.running_cluster(logs=LOGS))

@@ -323,13 +323,17 @@ enum qr_error dp_instance_next(struct dp_instance *instance)
 
 bool dp_instance_leave(struct dp_instance *instance)
 {
+	/* A transaction that is left open would make the successor wait for the nodes' verdict. */
+	bool has_transaction = instance->end.error == QR_OK &&
+			       (instance->outbox.until != 0 || instance->outbox.is_tying);
+
 	/* The event stays unfinished, because the program may have failed to apply it. */
 	if (!instance->is_leaving)
 		instance->due_ns = 0;
 	instance->is_leaving = true;
 	return instance->candidate.campaign.op == WIRE_CAMPAIGN_OBSERVE &&
 	       instance->saver.candidate.campaign.op == WIRE_CAMPAIGN_OBSERVE &&
-	       instance->saver.phase == DP_SAVER_IDLE &&
+	       instance->saver.phase == DP_SAVER_IDLE && !has_transaction &&
 	       (!instance->appender.is_open ||
 		dp_producer_pending(instance->appender.producer) == 0);
 }
