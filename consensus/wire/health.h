@@ -48,9 +48,13 @@ struct wire_health_group {
 	 * for an operator: a leader for a transaction's verdict, any other after damage.
 	 */
 	qr_nodes waits_for;
-	qr_nodes diverged;	  /* members whose log is known to differ from this one */
-	qr_index differs_index;	  /* the first entry known to differ; 0: none */
-	qr_offset differs_offset; /* the first record of it */
+	qr_nodes diverged; /* members whose log is known to differ from this one */
+	union {
+		qr_index differs_index; /* with `diverged`: the first entry known to differ */
+		/* Without: the digest at a leader's commit index while the archive is on, or 0. */
+		uint64_t commit_chain;
+	};
+	qr_offset differs_offset; /* the first record that is known to differ */
 	/* why it keeps failing, as a qr_error; QR_AGAIN: no cleaner runs */
 	uint8_t compaction_error;
 	/*

@@ -96,6 +96,7 @@ static bool read_partitions(const json_t *order, struct tool_round *round)
 
 	for (size_t p = 0; p < json_array_size(list); p++) {
 		const json_t *row = json_array_get(list, p);
+		const char *chain = json_string_value(json_array_get(row, 10));
 
 		all[p] = (struct tool_partition){
 			.group = (qr_group)number_at(row, 0),
@@ -108,7 +109,8 @@ static bool read_partitions(const json_t *order, struct tool_round *round)
 			.wanted = number_at(row, 7),
 			.kept = number_at(row, 8),
 			.offloaded_end = number_at(row, 9),
-			.stays_local = json_is_true(json_array_get(row, 10)),
+			.chain = chain != NULL ? strtoull(chain, NULL, 16) : 0,
+			.stays_local = json_is_true(json_array_get(row, 11)),
 		};
 		if (all[p].name == NULL || (p != 0 && all[p].group <= all[p - 1].group))
 			return false;

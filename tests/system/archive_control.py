@@ -100,6 +100,19 @@ def dead_controller(context):
     daemons.start(controller)
 
 
+def idle_partition(context):
+    """An idle partition needs no daemon beside its replicas"""
+    nodes, daemons, archive = context
+    nodes.quorate("log", "create", "idle", "--nodes", "3")
+    nodes.quorate("append", "idle", input=b"last\n")
+    wait_for(lambda: nodes.replicas("idle")[3]["sessions"] == 0, 60, "the session's last entry")
+    archive.wait_restorable()
+    daemons.stop(3)
+    archive.wait_restorable()
+    daemons.start(3)
+    nodes.quorate("log", "delete", "idle", "--yes")
+
+
 def lost_partition(context):
     """A partition whose only node is down holds the time back, until its log is deleted"""
     nodes, _, archive = context
@@ -157,4 +170,4 @@ def lost_first_writer(context):
     archive.wait_restorable()
 
 
-tap.run([refusals, enabling, timelines, rotation, dead_controller, lost_partition, restoring, lost_first_writer], archiving.running)
+tap.run([refusals, enabling, timelines, rotation, dead_controller, idle_partition, lost_partition, restoring, lost_first_writer], archiving.running)

@@ -36,7 +36,9 @@ class Site:
     def row(group):
       own = next(replica for replica in group["replicas"] if replica["node"] == node)
       term, commit = (max(replica[key] for replica in group["replicas"]) * has_leader for key in ("term", "commit"))
-      return [group["group"], group["log"], group["partition"], rank, min(own["commit"], own["durable"]), term, commit, wanted, max(own["start"], kept), gone]
+      digest = Segments(self.nodes.data(node), group["group"]).digest(commit) if rank else None  # A leader's round reads its own files.
+      return [group["group"], group["log"], group["partition"], rank, min(own["commit"], own["durable"]), term, commit, wanted, max(own["start"], kept), gone,
+              digest]
 
     self.now_s += INTERVAL_S
     order = {"url": self.server.url(), "credentials": self.server.credentials, "key": self.key, "timeline": f"{self.nodes.name}/{1:016x}",

@@ -17,6 +17,7 @@ import tap
 import wire
 from cluster import mortal, new_key, wait_for
 from dynamic import tell
+from segments import Segments
 from tap import check, equal
 
 SETTINGS = {"control": {"nodes": "1"}, "storage": {"segment": "1M", "snapshot": "1M", "scrub": "0"}}
@@ -37,8 +38,7 @@ class Site:
     self.starts = dict.fromkeys(self.values, 0)
     self.history = {}  # (timeline, time of a round): the records of each log
     self.timeline, self.now_s = None, 0
-    self.unserved = None  # a log of which the rounds upload nothing: they only confirm it, as a follower whose turn never comes
-    self.replicas = {}  # by log: the status that the latest round was given
+    self.unserved = None  # a log of which the rounds upload nothing, as if its nodes' daemons were down
     self.cut = self.offloaded_end = 0  # offsets of the log `long`: whole volumes lie before the first, and between the two
 
   def append(self, log, count=1, size=10):
@@ -90,12 +90,12 @@ class Site:
     def row(log, replica):
       kept = self.starts.get(log, 0)
       offloaded_end = self.offloaded_end if log == "long" and kept < self.offloaded_end else 0
-      rank = 10**6 if log == self.unserved else 0
-      return [self.groups[log], log, 0, rank, min(replica["commit"], replica["durable"]), replica["term"], replica["commit"], wanted, kept, offloaded_end]
+      local = 0 if log == self.unserved else min(replica["commit"], replica["durable"])
+      digest = Segments(self.nodes.data(1), self.groups[log]).digest(replica["commit"]) if log == self.unserved else None
+      return [self.groups[log], log, 0, 0, local, replica["term"], replica["commit"], wanted, kept, offloaded_end, digest]
 
-    # A client does not wait for its session to close. That entry may come after the last round that served the log, and no round could confirm it.
-    self.replicas |= {group["log"]: group["replicas"][0] for group in self.nodes.status()["groups"] if group["log"] != self.unserved}
-    return sorted(row(log, self.replicas[log]) for log in ("_control", *self.starts))
+    replicas = {group["log"]: group["replicas"][0] for group in self.nodes.status()["groups"]}
+    return sorted(row(log, replicas[log]) for log in ("_control", *self.starts))
 
   def round(self, timeline, count=1, wanted=0):
     partitions = self.partitions(wanted)
@@ -198,6 +198,7 @@ def window(site):
   site.round(timeline)
   expiring = site.objects(timeline, "bundles") | site.objects(timeline, "points") | site.objects(timeline, log="doomed")
   site.append("long")
+  wait_for(lambda: site.nodes.replicas("long")[1]["sessions"] == 0, 60, "the session's last entry")
   site.round(timeline)
   site.unserved = "long"  # Its last record stays in a bundle, for longer than the window.
   site.trim("plain", 35)

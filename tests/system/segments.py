@@ -25,7 +25,7 @@ CHUNK_HEADER_BYTES = 48
 # `size` is in bytes, without padding. An entry's last record is `end` - 1. Its `frame` is None if the segment holds it.
 Entry = collections.namedtuple("Entry", "index block blocks size first end frame", defaults=[None])
 Frame = collections.namedtuple("Frame", "block blocks size")
-Slot = collections.namedtuple("Slot", "serial segment_blocks stride_blocks settled settled_block packed_end")
+Slot = collections.namedtuple("Slot", "serial segment_blocks stride_blocks settled settled_block settled_digest packed_end")
 
 
 def pread(path, offset, size):
@@ -94,6 +94,12 @@ class Segments:
         sound = [self._slot(both[at:at + BLOCK]) for at in (0, BLOCK)]
         return max(slot for slot in sound if slot)
 
+    def digest(self, index):
+        """The digest of the last entry, as a round's order has it, once the slots have settled that index."""
+        wait_for(lambda: self.slot().settled >= index, 60, "the slots")
+        slot = self.slot()
+        return f"{slot.settled_digest * (slot.settled == index):x}"
+
     @staticmethod
     def _slot(block):
         zeroed = block[:SLOT_CRC_AT] + bytes(4) + block[SLOT_CRC_AT + 4:]
@@ -101,9 +107,9 @@ class Segments:
             return None
         serial, = struct.unpack_from("<Q", block, 24)
         segment_blocks, stride_blocks = struct.unpack_from("<II", block, 48)
-        settled, settled_block = struct.unpack_from("<Q8xQ", block, 80)
+        settled, settled_block, settled_digest = struct.unpack_from("<Q8xQ8xQ", block, 80)
         packed_end, = struct.unpack_from("<Q", block, 224)
-        return Slot(serial, segment_blocks, stride_blocks, settled, settled_block, packed_end)
+        return Slot(serial, segment_blocks, stride_blocks, settled, settled_block, settled_digest, packed_end)
 
     def entries(self, until):
         """The entries up to this index, one after the other, from the segments or from frames."""

@@ -6,6 +6,8 @@
 
 #include "control/shared/base/json.h"
 
+#include <inttypes.h>
+
 /* The lower median: a node that has started alone agrees only with its own clock. */
 uint64_t ctl_survey_time(const struct ctl_cluster *cluster)
 {
@@ -74,21 +76,24 @@ static json_t *row_of(const struct wire_partition *partition, const struct ctl_c
 	const struct ctl_replica *leader = ctl_cluster_leader(cluster, partition->group);
 	int rank = 1;
 	uint64_t offloaded = leader != NULL ? leader->health.offloaded : 0;
+	uint64_t chain;
 
 	if (leader == NULL)
 		leader = &none;
+	chain = leader->health.diverged == 0 ? leader->health.commit_chain : 0;
 	CTL_FOR_REPLICAS (replica, cluster, partition->group) {
 		rank += replica != leader && replica->node < node && replica->group.commit != 0;
 		if (replica->group.commit >= leader->group.commit)
 			offloaded = qr_earlier(offloaded, replica->health.offloaded);
 	}
-	return json_pack("[I, o, I, i, I, I, I, I, I, I]", (json_int_t)partition->group,
+	return json_pack("[I, o, I, i, I, I, I, I, I, I, o]", (json_int_t)partition->group,
 			 ctl_json_string(partition->name), (json_int_t)partition->partition,
 			 leader->node == node ? 0 : rank, (json_int_t)local,
 			 (json_int_t)leader->group.term, (json_int_t)leader->group.commit,
 			 (json_int_t)leader->health.archive_wanted,
 			 (json_int_t)leader->health.kept_offset,
-			 (json_int_t)(offloaded != 0 ? leader->health.kept_offset + offloaded : 0));
+			 (json_int_t)(offloaded != 0 ? leader->health.kept_offset + offloaded : 0),
+			 json_sprintf("%016" PRIx64, chain));
 }
 
 json_t *ctl_survey_rows(const struct ctl_cluster *list, const struct ctl_cluster *cluster,

@@ -23,6 +23,7 @@ struct tool_partition {
 	/* Of the leader; all 0 if there is none: */
 	qr_term term;
 	qr_index commit;
+	uint64_t chain;		 /* the digest of the entry at `commit`; 0: unknown */
 	qr_index wanted;	 /* it would trim up to here but for its mark, or TOOL_WANTS_ALL */
 	qr_offset kept;		 /* the first record that readers may want from the log's entries */
 	qr_offset offloaded_end; /* no current replica has the records from `kept` up to here */

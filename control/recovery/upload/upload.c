@@ -69,29 +69,36 @@ static bool has_broken_base(const struct tool_round *round, const struct archive
 	return false;
 }
 
-/**
- * A leader knows all earlier commits only once it has committed an entry of its own term. A log
- * that has gone back repeats its indexes and terms, so a row counts only after a check of its
- * digest.
- */
+/** True if the row has the leader's log. A log that has gone back repeats its indexes and terms. */
+static bool has_leaders_history(const struct job *job)
+{
+	const struct tool_partition *leader = job->partition;
+
+	if (job->row->end.index == leader->commit && leader->chain != 0)
+		return job->row->end.chain == leader->chain;
+	return job->is_checked;
+}
+
+/** A leader knows all earlier commits only once it has committed an entry of its own term. */
 static void confirm(const struct tool_round *round, const struct job *job)
 {
 	const struct tool_partition *leader = job->partition;
 	struct archive_row *row = job->row;
 
-	if (job->is_checked && leader->term != 0 && row->end.term >= leader->term &&
-	    row->end.index >= leader->commit)
+	if (leader->term != 0 && row->end.term >= leader->term &&
+	    row->end.index >= leader->commit && has_leaders_history(job))
 		row->confirmed_ns = qr_later(row->confirmed_ns, round->time_ns);
 }
 
 static bool has_work(const struct job *job)
 {
+	const struct tool_partition *leader = job->partition;
 	const struct archive_row *row = job->row;
 
 	return job->wants_base ||
 	       job->partition->local > (job->wants_volume ? row->volumes : row->end).index ||
-	       (!job->is_checked && job->partition->term != 0 &&
-		(row->end.index > job->partition->commit || row->end.term > job->partition->term));
+	       (!job->is_checked && leader->term != 0 && !has_leaders_history(job) &&
+		(row->end.index >= leader->commit || row->end.term > leader->term));
 }
 
 static int by_neglect(const void *left, const void *right)
@@ -102,7 +109,7 @@ static int by_neglect(const void *left, const void *right)
 	return (a->tried_ns > b->tried_ns) - (a->tried_ns < b->tried_ns);
 }
 
-/** Returns the number of jobs. */
+/** Any node can confirm a partition to which nothing was added. Returns the number of jobs. */
 static size_t list_jobs(struct upload *upload)
 {
 	struct tool_round *round = upload->round;
@@ -117,6 +124,7 @@ static size_t list_jobs(struct upload *upload)
 
 		jobs[count] = (struct job){&round->partitions[p], row,
 					   .wants_volume = has_day_ended(round, row)};
+		confirm(round, &jobs[count]);
 		if (tool_round_find_served(round, row->group) == NULL)
 			continue;
 		/* The base also tells a retirement that records are offloaded. */
@@ -412,28 +420,6 @@ static size_t take_turns(struct upload *upload, size_t count, bool is_first)
 	return left;
 }
 
-/** Any replica can confirm that nothing was added. Only the serving node reports a mismatch. */
-static void confirm_unchanged(struct upload *upload, const struct tool_partition *partition)
-{
-	struct tool_round *round = upload->round;
-	struct tool_source *source = &upload->source;
-	struct job job = {partition, .row = archive_point_find(&round->table, partition->group)};
-
-	if (partition->local == 0 || job.row->confirmed_ns >= round->time_ns ||
-	    job.row->end.term != partition->term || job.row->end.index != partition->commit)
-		return;
-	source->partition = partition;
-	if (tool_source_open(source) == QR_OK) { /* The log may just have been deleted. */
-		enum qr_error error = tool_source_check_history(source, &job.row->end);
-
-		if (tool_round_find_served(round, partition->group) != NULL)
-			(void)tool_round_note(round, error, &source->problem);
-		job.is_checked = error == QR_OK;
-		confirm(round, &job);
-	}
-	tool_replica_close(&source->replica);
-}
-
 void tool_round_upload(struct tool_round *round)
 {
 	struct upload upload = {round, .source.round = round};
@@ -443,8 +429,6 @@ void tool_round_upload(struct tool_round *round)
 		count = take_turns(&upload, count, is_first);
 	if (upload.bundle.size_bytes != 0)
 		put_bundle(&upload);
-	for (uint32_t p = 0; p < round->partition_count; p++)
-		confirm_unchanged(&upload, &round->partitions[p]);
 	archive_buffer_fini(&upload.jobs);
 	archive_buffer_fini(&upload.bundle);
 }

@@ -291,6 +291,7 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 	struct dp_group *group = &core->groups[position];
 	struct dp_divergence divergence;
 	struct dp_founding founding;
+	struct store_prefix committed;
 
 	*ret_health = (struct wire_health_group){.group = group->config.group};
 	if (group->phase == DP_PHASE_LOST ||
@@ -313,6 +314,9 @@ static void fill_group_health(struct dp_core *core, uint32_t position,
 		ret_health->diverged = divergence.nodes;
 		ret_health->differs_index = divergence.index;
 		ret_health->differs_offset = divergence.offset;
+	} else if (dp_group_is_leader(group) && dp_core_timeline(core) != 0 &&
+		   store_log_prefix(group->log, group->status->commit, &committed)) {
+		ret_health->commit_chain = committed.chain;
 	}
 	if (group->phase == DP_PHASE_RUNNING) {
 		ret_health->kept_offset = dp_group_is_leader(group) ? dp_group_kept(group) : 0;

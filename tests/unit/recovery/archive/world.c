@@ -150,6 +150,7 @@ static struct tool_partition survey(const struct log *log, qr_group group, qr_no
 	qr_offset local = log->history->entries[log->start].prefix.offset;
 	qr_index wanted = wanted_start(log) > log->start ? wanted_start(log) : 0;
 	qr_index lag = node == log->leader ? 0 : qr_earlier(below(3), log->history->count);
+	uint64_t chain = log->history->entries[log->history->count].prefix.chain;
 
 	return (struct tool_partition){.group = group,
 				       .name = "log",
@@ -157,6 +158,7 @@ static struct tool_partition survey(const struct log *log, qr_group group, qr_no
 				       .local = log->history->count - lag,
 				       .term = log->history->term,
 				       .commit = log->history->count,
+				       .chain = world.is_calm || !one_in(8) ? chain : 0,
 				       .wanted = log->is_closed ? TOOL_WANTS_ALL : wanted,
 				       .kept = log->kept,
 				       .offloaded_end = log->kept < local ? local : 0,
