@@ -217,8 +217,9 @@ def freed_bundled(site):
   oldest_ns = site.round(wanted=2**63 - 1)["oldest_ns"]
   start, slot = site.nodes.end(), Segments(site.nodes.data(1)).slot()
   segment = slot.settled_block // slot.segment_blocks
-  site.append(LARGE * 130)
-  site.round()
+  for lines in (b"in a bundle of its own\n", LARGE * 130):
+    site.append(lines)
+    site.round()
   moment_s, end = site.now_s, site.nodes.end()
   with controld.Daemons(site.nodes) as daemons:
     daemons.start()

@@ -5,6 +5,8 @@
  */
 #include "control/recovery/restore/plan.h"
 
+#include "control/recovery/archive/losses.h"
+
 #include <errno.h>
 #include <unistd.h>
 
@@ -12,6 +14,16 @@ static enum qr_error fail(const struct tool_plan *plan)
 {
 	return store_problem_set(plan->problem, QR_IO, "a temporary file in %s: %s", plan->folder,
 				 strerrordesc_np(errno));
+}
+
+/** True if the run that ends at `last` may have entries that no volume supplies. */
+static bool is_needed(const struct tool_plan *plan, const struct archive_row *row, qr_index last)
+{
+	const struct archive_object *skip =
+		archive_find_skip(&plan->history->losses, row->group, last - 1);
+
+	return last > (plan->has_bundles ? row->base.index : row->volumes.index) ||
+	       (skip != NULL && skip->detail < last);
 }
 
 static enum qr_error add_bundle(struct tool_plan *plan, struct qr_span entries, uint64_t *at_bytes)
@@ -31,8 +43,7 @@ static enum qr_error add_bundle(struct tool_plan *plan, struct qr_span entries, 
 			size_bytes += store_entry_bytes(&entry);
 			last = entry.index;
 		}
-		if (log == NULL ||
-		    last <= (plan->has_bundles ? log->row.base.index : log->row.volumes.index))
+		if (log == NULL || !is_needed(plan, &log->row, last))
 			continue;
 		if (fwrite(run, size_bytes, 1, plan->spool) != 1 ||
 		    fwrite(&log->spooled, sizeof(log->spooled), 1, plan->spool) != 1)
