@@ -134,16 +134,13 @@ static enum qr_error lose_group(struct dp_host *host, const struct dp_group_conf
 				struct dp_problem *problem)
 {
 	bool had_others = config->replicas != qr_nodes_of(host->node); /* on standby, at first */
-	char folder[STORE_NAME_BYTES];
 
 	if (store_directory_lose_group(&host->directory, config->group, &host->cause) != QR_OK)
 		return dp_host_explain(host, QR_IO, problem);
-	store_group_name(folder, config->group);
 	dp_warn("log %s/%u %s on node %u alone, and is not served%s: it was lost, "
-		"or %s is not mounted. To recreate it empty, remove %s/%s before a start",
+		"or %s is not mounted. 'quorate status' names the next step",
 		config->name, config->partition, had_others ? "began" : "was", host->node,
-		had_others ? " unless another node leads it now" : "", host->config->data,
-		host->config->data, folder);
+		had_others ? " unless another node leads it now" : "", host->config->data);
 	return QR_OK;
 }
 

@@ -235,7 +235,7 @@ Many commands have these options:
 	- *--unchecked*: with --force: even if other logs have no leader; their undecided transactions with this log then wait for your verdict
 
 *log continue* _[LOG[/PARTITION]]_ [*--dry-run*] [*--yes*]
-	Let partitions continue that wait after a crash or damage, without the records that they wait for. Without LOG, all waiting partitions continue. A node has cut off the invalid end of a log, which it may have acknowledged. If another node may have those records, start that node instead: then nothing is lost. Otherwise the records from the listed offset on may be lost, and new records take their offsets. This cannot be undone, so you have to confirm it, or use --yes.
+	Let partitions continue that wait after a crash or damage, without the records that they wait for. Without LOG, all waiting partitions continue. A node has cut off the invalid end of a log, which it may have acknowledged. If another node may have those records, start that node instead: then nothing is lost. Otherwise the records from the listed offset on may be lost, and new records take their offsets. This cannot be undone, so you have to confirm it, or use --yes. A partition whose only replica is missing from a new disk or an older copy begins again at offset 0.
 
 *log restore* _LOG_ [*--dry-run*] [*--no-wait*]
 	Bring a log back from the archive, with its records, offsets, consumer groups and settings. Without --at, that is the log of this name that was deleted last. The command waits until the archive has reached the time, and then until the log serves. A restore that has begun continues if you interrupt the command.

@@ -93,8 +93,8 @@ bool store_log_has_lost_slots(const struct store_log *log);
 void store_log_forget(struct store_log *log);
 
 /**
- * After QR_CORRUPT: true if the journal of the log's only replica has lost the entry after
- * store_log_last. The later entries are untouched.
+ * After QR_CORRUPT: true if the log's only replica has lost the entry after store_log_last, with
+ * its journal or with all its files. The later entries are untouched.
  */
 bool store_log_is_abandonable(const struct store_log *log);
 /**

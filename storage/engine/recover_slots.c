@@ -36,6 +36,11 @@ static enum qr_error check_slot(const struct store_log *log)
 										 : QR_OK;
 }
 
+static bool can_be_filled(const struct store_log *log)
+{
+	return (log->parameters.anew.voters | log->parameters.anew.learners) != 0;
+}
+
 /**
  * What the slots said of terms and votes is lost, and with it what tells a torn tail from damage:
  * the log that is here is given up. This is said on stable media first, in the words of an install
@@ -53,18 +58,14 @@ static void forget(struct store_log *log)
 	slot->state = before.state;
 	store_slot_forget_votes(slot);
 	slot->reset = true;
-	slot->configuration = log->parameters.anew;
+	if (can_be_filled(log))
+		slot->configuration = log->parameters.anew;
 }
 
 /** Its snapshots are still to go. */
 static bool is_forgetting(const struct store_slot *slot)
 {
 	return slot->state.amnesia && slot->reset && slot->settled.index == 0;
-}
-
-static bool can_be_filled(const struct store_log *log)
-{
-	return (log->parameters.anew.voters | log->parameters.anew.learners) != 0;
 }
 
 /**
@@ -74,6 +75,15 @@ static bool can_be_filled(const struct store_log *log)
 static bool may_forget(const struct store_log *log)
 {
 	return log->parameters.forgets || log->segments.end == log->segments.first;
+}
+
+/**
+ * True if an only replica without slots has no segment either, as on a new disk. It stays so until
+ * an operator abandons all its entries. Group 0 is the control log, which has its own recovery.
+ */
+static bool is_missing(const struct store_log *log)
+{
+	return log->segments.end == log->segments.first && log->parameters.group != 0;
 }
 
 bool store_log_has_lost_slots(const struct store_log *log)
@@ -182,6 +192,13 @@ static enum qr_error step_slots(struct store_log *log)
 	if (error == QR_CORRUPT && can_be_filled(log)) {
 		log->recovery.slots_lost = !may_forget(log);
 		if (!log->recovery.slots_lost) {
+			forget(log);
+			error = QR_OK;
+		}
+	} else if (error == QR_CORRUPT && is_missing(log)) {
+		log->recovery.is_abandonable = log->parameters.abandoned == 0;
+		log->parameters.abandoned = 0; /* The operator has agreed to one loss only. */
+		if (!log->recovery.is_abandonable) {
 			forget(log);
 			error = QR_OK;
 		}

@@ -2,6 +2,7 @@
 """A node never votes with an older copy of its directory, and raises no alarm about a current one."""
 
 import datetime
+import json
 import os
 import pathlib
 import shutil
@@ -9,7 +10,7 @@ import subprocess
 import time
 
 import archiving
-import controld
+import services
 import tap
 from cluster import Daemons, wait_for
 from directory import LONG_S, append, read, role_of, witness
@@ -29,6 +30,14 @@ def copy(nodes, node, suffix=".old"):
 def put_back(nodes, node, suffix=".old"):
   shutil.rmtree(nodes.data(node))
   os.rename(nodes.data(node) + suffix, nodes.data(node))
+
+
+def restart(daemons, node, change):
+  daemons.stop(node)
+  daemons.cluster.stop(node)
+  change(daemons.cluster, node)
+  daemons.cluster.start(node)
+  daemons.start(node)
 
 
 def moment(time_ms):
@@ -187,21 +196,14 @@ def a_sole_replica():
 def an_archived_sole_replica():
   """the archive stops where a log has gone back, also at the same end, and the advice saves the abandoned records"""
   with archiving.running() as (nodes, daemons, archive):
-    def restart(change):
-      daemons.stop(3)
-      nodes.stop(3)
-      change(nodes, 3)
-      nodes.start(3)
-      daemons.start(3)
-
     nodes.quorate("log", "create", "solo", "--nodes", "3", "--replicas", "1")
     nodes.quorate("log", "create", "gone")
     archive.enable()
     nodes.quorate("append", "solo", input=b"a\n")
-    restart(copy)
+    restart(daemons, 3, copy)
     nodes.quorate("append", "solo", input=b"b\n")
     archive.wait_restorable()
-    restart(put_back)
+    restart(daemons, 3, put_back)
     wait_status(nodes, "quorate log continue")
     continued_ms = time.time() * 1000
     check(b"THE ARCHIVE may still have" in (said := nodes.quorate("log", "continue", "--yes").stderr), said)
@@ -322,35 +324,95 @@ def a_sole_voter_with_a_standby():
     equal(read(nodes), ["one", "three"], "the log")
 
 
-def a_log_that_the_copy_lacks():
-  """a log that came after the copy stays closed, and each of the manual's two ways ends that"""
-  with tap.small_cluster({"control": {"nodes": "1,2,3"}}) as nodes, controld.Daemons(nodes) as daemons:
-    def restart(change):
-      daemons.stop(3)
-      nodes.stop(3)
-      change(nodes, 3)
-      nodes.start(3)
-      daemons.start(3)
+def shrink(nodes, log):
+  """Leave node 3 as the log's only replica."""
+  for node in ("1", "2"):
+    nodes.quorate("member", "remove", log, node, "--yes")
 
-    nodes.start()
-    daemons.start()
+
+def expect_missing(nodes, logs):
+  """The logs wait, and status and the dry run name the cause and the loss."""
+  for log in logs:
+    wait_status(nodes, f"{log}/0 has no leader: node 3, its only voter, has none of its records")
+  check(b"stored data is damaged" not in (said := nodes.quorate("status", check=False).stderr), said)
+  losses = json.loads(nodes.quorate("log", "continue", "--dry-run", "-o", "json").stdout)
+  equal({loss["log"]: loss["lost_from"] for loss in losses}, dict.fromkeys(logs, 0), "the named losses")
+  check(nodes.quorate("append", logs[0], "--timeout", "1", input=b"early\n", check=False).returncode != 0, "an offset is used again")
+
+
+def continue_empty(daemons, logs):
+  nodes = daemons.cluster
+  nodes.quorate("log", "continue", "--yes")
+  nodes.wait_healthy()
+  for log in logs:
+    nodes.quorate("append", log, input=b"new\n")
+  nodes.kill(3)
+  nodes.start(3)
+  nodes.wait_healthy()
+  for log in logs:
+    equal(nodes.quorate("read", log, "--show", "offset").stdout.split(), [b"0", b"new"], log)
+
+
+def a_log_that_the_copy_lacks():
+  """a log that came after the copy waits, also after a restart, until the right disk is back or 'log continue' begins it again"""
+  with services.running() as daemons:
+    nodes, logs = daemons.cluster, ["lone", "moved", "shrunk"]
+    restart(daemons, 3, lambda *_: (copy(nodes, 3), copy(nodes, 3, ".older")))
     daemons.wait_ready()
-    restart(copy)
-    daemons.wait_ready()
-    for log in ("deleted", "emptied"):
-      nodes.quorate("log", "create", log, "--nodes", "3")
-      nodes.quorate("append", log, input=b"lost\n")
-    restart(put_back)
-    wait_status(nodes, "A log's only replica is missing")
-    nodes.quorate("log", "delete", "deleted", "--force", "--unchecked", "--yes")  # The other log cannot be asked for its transactions.
-    for node in nodes.nodes:
-      daemons.stop(node)
-    nodes.stop()
-    recover_together(nodes, dict.fromkeys(nodes.nodes, ("--survivors", "1,2,3", "--up-to-damage", "--yes")))
-    nodes.start()
-    daemons.start()
+    for log, founders in zip(logs, ("3", "1", "1,2,3")):
+      nodes.quorate("log", "create", log, "--nodes", founders)
+      nodes.quorate("append", log, input=b"old\n")
+    nodes.quorate("member", "replace", "moved", "1", "3", "--kept-up", "0.1")
+    shrink(nodes, "shrunk")
+    restart(daemons, 3, lambda *_: (copy(nodes, 3, ".right"), put_back(nodes, 3)))
+    expect_missing(nodes, logs)
+    restart(daemons, 3, lambda *_: None)
+    expect_missing(nodes, logs)
+    restart(daemons, 3, lambda *_: put_back(nodes, 3, ".right"))
     nodes.wait_healthy()
-    nodes.quorate("append", "emptied", input=b"new\n")
+    for log in logs:
+      equal(nodes.quorate("read", log).stdout, b"old\n", f"{log} on the right disk")
+    restart(daemons, 3, lambda *_: put_back(nodes, 3, ".older"))
+    expect_missing(nodes, logs)
+    continue_empty(daemons, logs)
+    for log in logs:  # Node 1 has founded two of them, and must learn their new members.
+      nodes.quorate("member", "replace", log, "3", "1", "--kept-up", "0.1")
+      equal(nodes.quorate("read", log).stdout, b"new\n", f"{log} on another node")
+
+
+def a_copy_from_before_the_first_entry():
+  """a sole replica that has its hard state in the copy, but no entry, continues too"""
+  with services.running({"log blank": {"replicas": "3", "durability": "memory"}}) as daemons:  # Its slots promise no entries.
+    nodes = daemons.cluster
+    nodes.quorate("append", "blank", input=b"old\n")
+    folder = pathlib.Path(nodes.data(3) + ".old", f"group-{nodes.group('blank')['group']:08x}")
+    restart(daemons, 3, copy)
+    for file in folder.glob("0*"):
+      file.unlink()
+    restart(daemons, 3, put_back)
+    expect_missing(nodes, ["blank"])
+    equal(nodes.replicas("blank")[3]["condition"], "OK", "the condition of a replica that runs")
+    continue_empty(daemons, ["blank"])
+
+
+def a_new_disk_lacks_logs_of_every_kind():
+  """'log continue' begins configured logs and the cluster's own logs again, and the daemons use those"""
+  with services.running({"log lone": {"replicas": "3"}}, security="key") as daemons:
+    nodes = daemons.cluster
+    services.register(daemons.api(1), "web", "old")
+    nodes.quorate("append", "lone", input=b"old\n")
+    for log in ("_audit", "_services"):
+      wait_for(lambda: any(group["log"] == log and group["leader"] for group in nodes.status()["groups"]), LONG_S, f"the daemons create {log}")
+      shrink(nodes, log)
+    restart(daemons, 3, lambda *_: shutil.rmtree(nodes.data(3)))
+    expect_missing(nodes, ["lone", "_audit", "_services"])
+    continue_empty(daemons, ["lone"])
+    nodes.quorate("log", "create", "audited")
+    wait_for(lambda: b"audited" in nodes.quorate("audit", check=False).stdout, LONG_S, "a new audit record")
+    instance = {"address": "127.0.0.1", "port": 80}
+    wait_for(lambda: daemons.api(1).ask("put", services.path("web", "new"), instance).status in (200, 201), LONG_S, "a registration")
+    for node in nodes.nodes:
+      wait_for(lambda: list(services.lookup(daemons.api(node), "web")) == ["new"], LONG_S, f"daemon {node} has only the new instance")
 
 
 def the_whole_machine():
@@ -370,4 +432,5 @@ def the_whole_machine():
 
 if __name__ == "__main__":
   tap.run([a_snapshot, the_old_disk, a_snapshot_before_a_crash, no_false_alarm, no_disk_was_mounted, a_sole_replica, an_archived_sole_replica, a_later_log,
-           all_went_back, a_backup_of_a_sole_voter, a_copy_among_survivors, a_sole_voter_with_a_standby, a_log_that_the_copy_lacks, the_whole_machine])
+           all_went_back, a_backup_of_a_sole_voter, a_copy_among_survivors, a_sole_voter_with_a_standby, a_log_that_the_copy_lacks,
+           a_copy_from_before_the_first_entry, a_new_disk_lacks_logs_of_every_kind, the_whole_machine])

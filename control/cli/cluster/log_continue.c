@@ -28,7 +28,8 @@ static const char doc[] =
 	"A node has cut off the invalid end of a log, which it may have acknowledged. If another "
 	"node may have those records, start that node instead: then nothing is lost. Otherwise the "
 	"records from the listed offset on may be lost, and new records take their offsets. This "
-	"cannot be undone, so you have to confirm it, or use --yes.\n\n"
+	"cannot be undone, so you have to confirm it, or use --yes. A partition whose only replica "
+	"is missing from a new disk or an older copy begins again at offset 0.\n\n"
 	"Examples:\n"
 	"  quorate log continue --dry-run\n"
 	"  quorate log continue orders/2";

@@ -259,7 +259,7 @@ static void explain(const struct tool_replica *replica, const char *path, const 
 	if (error == QR_CORRUPT && replica->segments.count == 0) {
 		(void)snprintf(problem->text, sizeof(problem->text),
 			       "%s/%s: this node has lost the log: the others fill it; if there "
-			       "are none, restore it, or remove this folder to recreate it empty",
+			       "are none, start the node, and follow 'quorate status'",
 			       path, name);
 		return;
 	}

@@ -661,9 +661,8 @@ static void find_conditions(const struct ctl_cluster *cluster, struct ctl_findin
 		ctl_findings_add(findings, "%s on node %u: %s; %s%s",
 				 ctl_health_group_name(cluster, replica->group.group).text,
 				 replica->node, qr_error_text(condition), advice(member, condition),
-				 condition == QR_CORRUPT && replica->group.term == 0
-					 ? ", or 'A log's only replica is missing' if the disk is "
-					   "new or an older copy"
+				 condition == QR_CORRUPT && replica->group.group == 0
+					 ? ", or 'The control log is lost' if the disk is new"
 					 : "");
 	}
 }

@@ -1,6 +1,7 @@
 /* Finds the partitions that wait for an operator, and names the command. Owns nothing. */
 #include "control/shared/cluster/waiting.h"
 
+#include "consensus/wire/control.h"
 #include "control/shared/base/units.h"
 
 #include <stdlib.h>
@@ -27,9 +28,15 @@ qr_nodes ctl_waiting_for(const struct ctl_cluster *cluster, const struct ctl_rep
 	if (partition == NULL || status->role == CTL_ROLE_LEADER ||
 	    ctl_cluster_leader(cluster, status->group) != NULL)
 		return 0;
-	if (replica->health.stage == WIRE_HEALTH_LOST)
-		return partition->replicas == self && status->last != 0 ? self : 0;
-	if (replica->health.stage != WIRE_HEALTH_NORMAL)
+	if (replica->health.stage == WIRE_HEALTH_LOST) {
+		/* An empty control log has its own recovery. */
+		bool may_continue = status->last != 0 || status->group != WIRE_CONTROL_GROUP;
+
+		return partition->replicas == self && may_continue ? self : 0;
+	}
+	/* A node on a new disk may not know yet that its log has other hosts. */
+	if (replica->health.stage != WIRE_HEALTH_NORMAL ||
+	    (status->condition == QR_CORRUPT && status->last == 0 && partition->replicas != self))
 		return 0;
 	if (awaited == self ||
 	    qr_configuration_has_quorum(&status->configuration,
@@ -44,7 +51,15 @@ bool ctl_waiting_find_loss(const struct ctl_cluster *cluster,
 	CTL_FOR_REPLICAS (replica, cluster, partition->group) {
 		qr_nodes awaited = ctl_waiting_for(cluster, replica);
 
-		if (awaited == qr_nodes_of(replica->node)) {
+		if (awaited == qr_nodes_of(replica->node) && replica->group.last == 0) {
+			ctl_findings_add(
+				findings,
+				"%s/%u has no leader: node %u, its only voter, has none of its "
+				"records, because its disk is new, not mounted, damaged or an "
+				"older copy; mount the right disk if you have it. Otherwise "
+				"'quorate log continue' begins the partition again at offset 0",
+				partition->name, partition->partition, replica->node);
+		} else if (awaited == qr_nodes_of(replica->node)) {
 			ctl_findings_add(
 				findings,
 				"%s/%u has no leader: node %u, its only voter, may have "

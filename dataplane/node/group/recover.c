@@ -238,7 +238,8 @@ void dp_group_recover(struct dp_core *core, struct dp_group *group)
 	} else if (error == QR_NOT_FOUND && !has_configuration(group)) {
 		fail_recovery(core, group, QR_CORRUPT);
 	} else if (error == QR_NOT_FOUND) {
-		start_running(core, group);
+		if (dp_give_up_prepare(core, group))
+			start_running(core, group);
 	} else if (error != QR_OK && error != QR_AGAIN) {
 		fail_recovery(core, group, error);
 	}

@@ -6,9 +6,16 @@
  * journal has lost an entry before sound ones. The request then restarts its recovery, which cuts
  * the log at that entry.
  *
+ * An only replica may also have no entry at all, on a new disk or an older copy. It then knows only
+ * the log's founders, which may have left. The request restarts its recovery too, which ends by
+ * writing a first entry that makes this node the only voter.
+ *
  * The request is not stored. After a crash the replica may wait again.
  */
+#include "consensus/wire/control.h"
+#include "dataplane/node/cluster/clock.h"
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/group/timestamps.h"
 #include "dataplane/node/repair/repairs.h"
 
 qr_nodes dp_give_up_awaited(const struct dp_core *core, const struct dp_group *group)
@@ -19,18 +26,24 @@ qr_nodes dp_give_up_awaited(const struct dp_core *core, const struct dp_group *g
 		return self;
 	if (group->phase != DP_PHASE_RUNNING || group->status->leader != 0)
 		return 0;
-	/* An empty replica has lost its disk, and needs a backup. */
-	if (group->status->amnesia)
-		return group->config.replicas == self && group->status->last != 0 ? self : 0;
-	return qr_replica_origin(group->replica).doubt_awaits;
+	if (!group->status->amnesia)
+		return qr_replica_origin(group->replica).doubt_awaits;
+	/* An empty control log has its own recovery. */
+	if (group->status->last == 0 && group->config.group == WIRE_CONTROL_GROUP)
+		return 0;
+	return group->config.replicas == self ? self : 0;
 }
 
 static enum qr_error cut_and_recover(struct dp_core *core, struct dp_group *group)
 {
-	enum qr_error error = store_log_abandon(group->log);
+	enum qr_error error = group->inflight == 0 ? QR_OK : QR_BUSY;
 
+	if (group->phase == DP_PHASE_DAMAGED)
+		error = store_log_abandon(group->log);
 	if (error != QR_OK)
 		return error;
+	if (group->phase == DP_PHASE_RUNNING)
+		dp_group_silence(core, group);
 	dp_group_restart(core, group);
 	group->loss.is_given_up = true;
 	return QR_OK;
@@ -49,7 +62,7 @@ enum qr_error dp_give_up(struct dp_core *core, struct dp_group *group, qr_nodes 
 	/* The operator has agreed to another loss than this one. */
 	if (last != store_log_last(group->log) || (event.nodes & ~nodes) != 0)
 		return QR_STALE;
-	if (group->phase == DP_PHASE_DAMAGED)
+	if (group->phase == DP_PHASE_DAMAGED || (group->status->amnesia && last == 0))
 		return cut_and_recover(core, group);
 	if (event.nodes != qr_nodes_of(core->config.node) &&
 	    !qr_configuration_has_quorum(&group->status->configuration, ~event.nodes))
@@ -59,6 +72,47 @@ enum qr_error dp_give_up(struct dp_core *core, struct dp_group *group, qr_nodes 
 	dp_notices_add(core, group, DP_NOTICE_GIVEN_UP);
 	dp_group_step(core, group, &event);
 	return QR_OK;
+}
+
+/** Write the first entry of an empty log: a configuration with this node as its only voter. */
+static enum qr_error write_voter(struct dp_core *core, struct dp_group *group)
+{
+	const struct qr_configuration alone = {.voters = qr_nodes_of(core->config.node)};
+	struct qr_hard_state state = store_log_slot(group->log)->state;
+	uint32_t size_bytes = store_configuration_bytes(&alone);
+	enum qr_error error =
+		store_entry_open(group->log, ++state.term, QR_ENTRY_CONFIGURATION, size_bytes);
+	struct store_entry entry;
+
+	QR_ASSERT(state.amnesia); /* So a crash leaves a replica that waits again. */
+	if (error != QR_OK)
+		return error;
+	state.generation++;
+	store_save_state(group->log, &state);
+	store_configuration_encode(store_entry_take(group->log, size_bytes), &alone);
+	entry = store_entry_close(group->log, 0, 0, dp_clock_stamp(core));
+	QR_ASSERT(entry.index == 1);
+	dp_timestamps_append(group->log, &entry, dp_group_payload(group, 1));
+	store_write(group->log, 1, 1, store_log_durable(group->log).generation);
+	return dp_partition_append(group->partition, &entry, dp_group_payload(group, 1));
+}
+
+bool dp_give_up_prepare(struct dp_core *core, struct dp_group *group)
+{
+	const struct qr_hard_state *state = &store_log_slot(group->log)->state;
+
+	if (group->loss.is_given_up && state->amnesia && store_log_last(group->log) == 0) {
+		enum qr_error error = QR_STALE; /* if the log has gained other hosts meanwhile */
+
+		if (group->config.replicas == qr_nodes_of(core->config.node))
+			error = write_voter(core, group);
+		/* After any other error, such as a full disk, the replica waits again. */
+		group->loss.is_given_up = error == QR_OK || error == QR_BUSY;
+		return !group->loss.is_given_up;
+	}
+	return !group->loss.is_given_up ||
+	       (store_log_durable(group->log).index == store_log_last(group->log) &&
+		store_log_state_durable(group->log) == state->generation);
 }
 
 void dp_give_up_tick(struct dp_core *core, struct dp_group *group)

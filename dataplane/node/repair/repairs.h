@@ -94,6 +94,8 @@ qr_nodes dp_give_up_awaited(const struct dp_core *core, const struct dp_group *g
  */
 QR_MUST_USE enum qr_error dp_give_up(struct dp_core *core, struct dp_group *group, qr_nodes nodes,
 				     qr_index last);
+/** At the end of a recovery, give an abandoned empty log its voter. False: call again next turn. */
+bool dp_give_up_prepare(struct dp_core *core, struct dp_group *group);
 /** Once the replica runs, finish a request that has restarted its recovery. */
 void dp_give_up_tick(struct dp_core *core, struct dp_group *group);
 

@@ -619,6 +619,7 @@ static void an_only_voter_is_reported_without_others(void **state)
 	expect_no_problem("other");
 	expect_no_problem("filled");
 	replicas[0].health.stage = WIRE_HEALTH_LOST;
+	expect_problem("has none of its records");
 	replicas[0].group.last = 7;
 	expect_problem("'quorate log continue' continues without them");
 }

@@ -276,6 +276,19 @@ static void so_do_two_that_cannot_be_read(void **state)
 	expect_log_is_given_up();
 }
 
+static void a_missing_only_replica_waits_until_it_is_abandoned(void **state)
+{
+	(void)state;
+	assert_int_equal(rig_append(&rig, 100), QR_OK);
+	rig_expect_durable(&rig, 1);
+	memset(rig.disk.slots, 0xff, sizeof(rig.disk.slots));
+	assert_int_equal(rig_open(&rig), QR_CORRUPT);
+	assert_false(store_log_is_abandonable(rig.log)); /* Its segment may be the only copy. */
+	rig.disk.extent.count = 0;
+	assert_int_equal(rig_open(&rig), QR_CORRUPT);
+	assert_true(store_log_is_abandonable(rig.log));
+}
+
 static void slots_of_others_are_refused(void **state)
 {
 	(void)state;
@@ -345,6 +358,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(two_damaged_slots_give_up_a_log_that_others_have,
 						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(so_do_two_that_cannot_be_read, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_missing_only_replica_waits_until_it_is_abandoned,
+						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(slots_of_others_are_refused, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(the_settled_prefix_is_noted, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_failed_slot_write_poisons, set_up, tear_down),
