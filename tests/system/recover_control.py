@@ -6,6 +6,7 @@ import glob
 import json
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -141,6 +142,35 @@ def test_no_backup(site):
   check(mode == "required" and int(later_floor) > floor + 1000, f"earlier tickets are valid: {mode} {later_floor}")
 
 
+def test_missed_replacement():
+  """A machine that has missed the first replacement, or a later one, loses the election, and the status names it"""
+  with tap.small_cluster({"control": {"nodes": "1,2,3"}}, security="key") as nodes, controld.Daemons(nodes) as daemons:
+    site = callers.Site(nodes, daemons)
+    start(site, 1, 2, 3)
+    site.user("early")
+    nodes.wait_converged("_control")
+    nodes.quorate("backup", nodes.data(1), "--incomplete", "-o", backup := f"{nodes.directory}/early.backup")  # _audit may have no leader yet.
+    for options, expected in ((backup,), ["early"]), ((backup,), ["early"]), ((), []):
+      site.user("unwanted")
+      nodes.wait_converged("_control")
+      halt(nodes, daemons, 1, 2)
+      daemons.kill(3)
+      nodes.stop(3)  # After a kill it may not know that its entries were committed, and then does not diverge.
+      lose(site, 1, 2)
+      equal(len({re.search(r"fingerprint \w+", recover(nodes, node, "--control-log", *options, "--yes"))[0] for node in (1, 2)}), 1, "the fingerprints")
+      nodes.start(1, 3)  # Node 2 would let either of them win.
+      wait_for(lambda: any(row.get("role") == "leader" for row in nodes.replicas("_control").values()), 60, "an election")
+      daemons.start(1)
+      start(site, 2)
+      daemons.wait_ready(1)
+      equal(users(site), expected, "the users")
+      wait_for(lambda: b"DIVERGED on node 3" in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, 60, "the status names node 3")
+      nodes.stop(3)
+      recover(nodes, 3, "--control-log", "--yes")
+      start(site, 3)
+      nodes.wait_voter(3, "_control")
+
+
 def role_record(name):
   grants = [{"resource": "logs", "pattern": "orders*", "verbs": ["append"]}]
   return json.dumps({"v": 8, "type": "role.create", "id": name, "by": "", "at_ms": 1, "args": {"name": name, "grants": grants}}).encode() + b"\n"
@@ -204,4 +234,4 @@ def test_other_voters(site):
 
 
 if __name__ == "__main__":
-  tap.run([test_backup, test_no_backup, test_unproven_tail, test_other_voters], production)
+  tap.run([test_backup, test_no_backup, test_missed_replacement, test_unproven_tail, test_other_voters], production)
