@@ -7,7 +7,7 @@
  * serve the old log's records under its own rights and retention.
  *
  * The file also records each section's settings, so that a backup can carry them. The first start
- * after a restore refuses settings that keep less than those.
+ * after a restore refuses settings that keep less than those, and a file that lacks a restored log.
  */
 #include "dataplane/quorated/sections.h"
 
@@ -81,7 +81,17 @@ static void refuse(const void *context, const char *reason)
 	dp_warn("node %u: %s", node->node, reason);
 }
 
-/** The restore may not have seen this file, or an earlier state of it. */
+static bool serves_restored_logs(const struct dp_node_config *node,
+				 const struct store_section_check *check)
+{
+	if (store_section_check_served(check, false))
+		return true;
+	refuse(node, "the configuration lacks restored logs: add their sections at its end, in "
+		     "this order. "
+		     "You can remove them once the node has started");
+	return false;
+}
+
 static bool keeps_restored_records(const struct dp_node_config *node,
 				   const struct store_section_check *check)
 {
@@ -122,9 +132,13 @@ bool dp_sections_check(const struct dp_config *config, qr_nodes nodes)
 		const struct store_section_check check = {
 			recorded.text, logs, config->log_count, node, has_files, refuse};
 
-		if (load(node) && (!store_section_check_places(&check) ||
-				   (strstr(recorded.text, STORE_SECTIONS_RESTORED) != NULL &&
-				    !keeps_restored_records(node, &check))))
+		if (!load(node))
+			continue;
+		if (!store_section_check_places(&check))
+			return false;
+		/* The restore may not have seen this file, or an earlier state of it. */
+		if (strstr(recorded.text, STORE_SECTIONS_RESTORED) != NULL &&
+		    (!serves_restored_logs(node, &check) || !keeps_restored_records(node, &check)))
 			return false;
 	}
 	return true;

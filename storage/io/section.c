@@ -172,6 +172,31 @@ bool store_section_check_places(const struct store_section_check *check)
 	return holds_for_all(check, is_in_place) && holds_for_all(check, keeps_name);
 }
 
+qr_group store_section_end_group(const struct store_section_check *check)
+{
+	const struct store_section_log *last = check->logs + qr_later(check->log_count, 1) - 1;
+
+	return check->log_count != 0 ? last->first_group + last->partitions : 1;
+}
+
+bool store_section_check_served(const struct store_section_check *check, bool counts_removed)
+{
+	qr_group end = store_section_end_group(check);
+	struct store_section row;
+	bool is_served = true;
+
+	for (const char *text = check->text; store_section_next(&text, &row);) {
+		if ((counts_removed || !row.is_removed) &&
+		    store_section_has_files(check, &row, end, QR_CREATED_FIRST)) {
+			is_served = refuse(
+				check,
+				"[log %s] WOULD NOT BE SERVED in full. It had partitions = %u",
+				row.name, row.end_group - row.first_group);
+		}
+	}
+	return is_served;
+}
+
 /* ---- settings ---- */
 
 /** How much a setting keeps. Higher is more, and a setting without effect keeps everything. */

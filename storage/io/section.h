@@ -60,6 +60,13 @@ bool store_section_has_files(const struct store_section_check *check,
 			     const struct store_section *row, qr_group first, qr_group end);
 /** Returns false, after one call of `refuse`, if a log would lose its records or get another's. */
 bool store_section_check_places(const struct store_section_check *check);
+/** The first group after those of the configuration. */
+qr_group store_section_end_group(const struct store_section_check *check);
+/**
+ * Returns false, after calling `refuse` for each such section, if a section has files beyond the
+ * configuration's last group. A removed section counts only with `counts_removed`.
+ */
+bool store_section_check_served(const struct store_section_check *check, bool counts_removed);
 /**
  * Returns false, after calling `refuse` for each such setting, if the logs would delete records
  * that the recorded settings keep. The roster's settings override both.

@@ -63,6 +63,11 @@ def edited(nodes, *pairs):
   return "--config", str(path)
 
 
+def start_check(nodes, options):
+  done = subprocess.run([nodes.binary("quorated"), *options, "--node", "1", "--check"], capture_output=True, timeout=60, check=False)
+  return done.returncode, done.stderr.decode()
+
+
 def test_without_daemons():
   """Restored logs serve without daemons, a missing one serves empty, and a file that moves a log or keeps less is refused"""
   with running(logs=LOGS) as nodes:
@@ -99,10 +104,6 @@ def test_without_daemons():
 def test_sections():
   """Restore, recover and the first start refuse the same files, and an accepted lower retention starts"""
   with tap.running_cluster(nodes=1, logs=LOGS) as nodes:
-    def start_check(options):
-      done = subprocess.run([nodes.binary("quorated"), *options, "--node", "1", "--check"], capture_output=True, timeout=60, check=False)
-      return done.returncode, done.stderr.decode()
-
     append(nodes, "demo", "kept")
     append(nodes, "other", "private")
     file = back_up(nodes, 1, "first")
@@ -116,15 +117,16 @@ def test_sections():
       check(text in (said := nodes.quorate_log(*options, "restore", file, nodes.data(1), "--node", "1", status=1)), said)
       nodes.quorate_log(*options, "restore", file, copy := f"{nodes.directory}/copy", "--node", "1")  # for another machine, perhaps
       os.rename(copy, nodes.data(1))
-      status, said = start_check(options)
+      status, said = start_check(nodes, options)
       check(status != 0 and text in said, said)
     recover(nodes, 1, file, "--dry-run", *edited(nodes, ("[log other]", "[log new]\nrenamed_from = other")))
     nodes.start()
     equal(read(nodes, "demo"), ["kept"], "the log")
     nodes.stop()
-    equal(start_check(edited(nodes, *lower))[0], 0, "the status for a lower retention after the first start")
+    equal(start_check(nodes, edited(nodes, *lower))[0], 0, "the status for a lower retention after the first start")
     recover(nodes, 1, file, "--yes", "--incomplete", *edited(nodes, ("64M", "2M")))
-    equal([start_check(edited(nodes, ("64M", size)))[0] != 0 for size in ("2M", "1M")], [False, True], "the refusals after a lower retention was accepted")
+    equal([start_check(nodes, edited(nodes, ("64M", size)))[0] != 0 for size in ("2M", "1M")], [False, True],
+          "the refusals after a lower retention was accepted")
 
 
 def test_files_that_hide_logs():
@@ -147,17 +149,22 @@ def test_files_that_hide_logs():
     said = recover(nodes, 1, nameless, "--dry-run", *edited(nodes, ("[log demo]", "[log demo]\nretention_age = 1h")))
     check("[log demo] MAY DELETE RESTORED RECORDS by its retention_age" in said, said)
     section = re.search(r"\[log other\][^[]*", pathlib.Path(nodes.config).read_text())[0]
-    for pair in ((section, ""), ("partitions = 2", "partitions = 1")):
+    recover(nodes, 1, file, "--yes", "--incomplete")
+    for pair in (("partitions = 2", "partitions = 1"), (section, "")):
       options = edited(nodes, pair)
+      status, said = start_check(nodes, options)  # The restore had a file with more partitions.
+      check(status != 0 and "[log other] WOULD NOT BE SERVED" in said, said)
       check("[log other] WOULD NOT BE SERVED in full. It had partitions = 2" in (said := recover(nodes, 1, file, "--yes", *options, status=1)), said)
       check("WOULD NOT BE SERVED" in (said := recover(nodes, 1, nameless, "--dry-run", *options, status=1)), said)
-      recover(nodes, 1, file, "--dry-run", "--incomplete", *options)
+      recover(nodes, 1, file, "--yes", "--incomplete", *options)
+      equal(start_check(nodes, options)[0], 0, "the status for a file that the operator has accepted")
     pathlib.Path(nodes.config).write_text(pathlib.Path(nodes.config).read_text().replace(section, ""))
     nodes.start()
     wait_for(lambda: b" 1 other" in pathlib.Path(nodes.data(1), "sections").read_bytes(), 60, "node 1 records the removal")
-    recover_options = (back_up(nodes, 1, "removed"), "--dry-run")
+    file = back_up(nodes, 1, "removed")
     nodes.stop()
-    recover(nodes, 1, *recover_options)  # The cluster itself ran without that section.
+    recover(nodes, 1, file, "--yes")  # The cluster itself ran without that section.
+    equal(start_check(nodes, ("--config", nodes.config))[0], 0, "the status without that section")
 
 
 def test_sections_without_configuration():

@@ -1,8 +1,8 @@
 /*
  * The [log] sections of a restore's source. They go into the new directory, whose node then refuses
- * a configuration that contradicts them, or that keeps less (dataplane/quorated/sections.c). If the
- * restore has that configuration, it applies the same rules first, while nothing is replaced yet.
- * It also refuses one under which a restored log would not open, or would not be served.
+ * a configuration that contradicts them, lacks some, or keeps less (dataplane/quorated/sections.c).
+ * If the restore has that configuration, it applies the same rules first, while nothing is replaced
+ * yet. It also refuses one under which a restored log would not open.
  */
 #include "control/recovery/restore/internal.h"
 
@@ -127,27 +127,17 @@ static bool opens_all_logs(const struct restore *restore, const struct dp_config
 /** Print the restored logs that lie beyond the file's last section. A node ignores those. */
 static bool serves_all_logs(const struct restore *restore, const struct store_section_check *check)
 {
-	const struct store_section_log *last = check->logs + qr_later(check->log_count, 1) - 1;
-	qr_group end = check->log_count != 0 ? last->first_group + last->partitions : 1;
-	struct store_section row = {.first_group = end, .end_group = QR_CREATED_FIRST};
-	bool serves = true;
+	qr_group end = store_section_end_group(check);
+	const struct store_section rest = {.first_group = end, .end_group = QR_CREATED_FIRST};
 
 	/* Survivors keep the file that they ran with. */
 	if (check->text[0] == '\0' && restore->options->survivor == NULL &&
-	    store_section_has_files(check, &row, end, QR_CREATED_FIRST)) {
+	    store_section_has_files(check, &rest, end, QR_CREATED_FIRST)) {
 		(void)printf("Groups from %u on have no section, and WOULD NOT BE SERVED\n", end);
 		return false;
 	}
-	for (const char *text = check->text; store_section_next(&text, &row);) {
-		/* Without a layout, print_sections calls every section removed. */
-		if ((row.is_removed && restore->layout.sections.size_bytes != 0) ||
-		    !store_section_has_files(check, &row, end, QR_CREATED_FIRST))
-			continue;
-		(void)printf("[log %s] WOULD NOT BE SERVED in full. It had partitions = %u\n",
-			     row.name, row.end_group - row.first_group);
-		serves = false;
-	}
-	return serves;
+	/* Without a layout, print_sections calls every section removed. */
+	return store_section_check_served(check, restore->layout.sections.size_bytes == 0);
 }
 
 /** A source without a layout cannot show that the cluster had these settings too. */
@@ -208,23 +198,40 @@ enum qr_error tool_sections_check_file(struct restore *restore)
 			       : QR_OK;
 }
 
-/** The operator has seen and accepted these settings, so they replace those of the source. */
-static void accept_settings(struct archive_buffer *text, const struct dp_config *config)
+/**
+ * The operator has seen and accepted this file. So the groups that it lacks count as removed, and
+ * its settings replace those of the source.
+ */
+static void accept_file(struct archive_buffer *text, const struct dp_config *config)
 {
-	static const char prefix[] = "\nsettings ";
-	const uint8_t *first = memmem(text->data, text->size_bytes, prefix, strlen(prefix));
+	const struct dp_log_config *last =
+		config->log_count != 0 ? &config->logs[config->log_count - 1] : &config->control;
+	qr_group end = last->first_group + last->partitions;
+	char line[STORE_SECTION_LINE_BYTES + STORE_SECTION_SETTINGS_BYTES];
+	struct archive_buffer source = *text;
+	struct store_section row;
 
-	if (first == NULL)
-		return;
-	text->size_bytes = (size_t)(first - text->data) + 1;
-	for (const struct dp_log_config *log = config->logs;
-	     log != config->logs + config->log_count; log++) {
-		char line[STORE_SECTION_SETTINGS_BYTES];
+	*text = (struct archive_buffer){0};
+	archive_buffer_add(&source, "", 1);
+	for (const char *next = (const char *)source.data; store_section_next(&next, &row);) {
+		if (!row.is_removed && row.first_group < end && end < row.end_group) {
+			struct store_section served = row;
 
-		archive_buffer_add(
-			text, line,
-			store_section_print_settings(log->first_group, &log->settings, line));
+			served.end_group = end;
+			archive_buffer_add(text, line, store_section_print(&served, line));
+		}
+		row.is_removed |= row.end_group > end;
+		archive_buffer_add(text, line, store_section_print(&row, line));
 	}
+	if (strstr((const char *)source.data, "\nsettings ") != NULL) {
+		for (const struct dp_log_config *log = config->logs;
+		     log != config->logs + config->log_count; log++) {
+			archive_buffer_add(text, line,
+					   store_section_print_settings(log->first_group,
+									&log->settings, line));
+		}
+	}
+	archive_buffer_fini(&source);
 }
 
 enum qr_error tool_sections_write(struct restore *restore, int folder)
@@ -238,7 +245,7 @@ enum qr_error tool_sections_write(struct restore *restore, int folder)
 	text = print_sections(restore);
 	if (text.size_bytes != 0) {
 		if (config != NULL && restore->options->incomplete)
-			accept_settings(&text, config);
+			accept_file(&text, config);
 		/* The text already ends with the marker's first line feed. */
 		archive_buffer_add(&text, &STORE_SECTIONS_RESTORED[1],
 				   strlen(STORE_SECTIONS_RESTORED) - 1);
