@@ -168,7 +168,8 @@ def held_back():
 
     wait_for(reaches, 60, "the other partitions are archived")
     check("--incomplete" in nodes.quorate_log("restore", "--dry-run", *options, status=1), "the option is not offered")
-    rebuild(nodes, daemons, *options, "--incomplete")
+    said = rebuild(nodes, daemons, *options, "--incomplete")
+    check(("once quorate-controld runs" in said) != pathlib.Path(nodes.data(3), "roster").exists(), said)
     equal([len(glob.glob(f"{nodes.data(node)}/group-00000002")) for node in nodes.nodes], [0, 0, 1], "the replicas of the lonely log")
     daemons.start()  # A restore writes no roster for a time at which a log had just changed.
     nodes.wait_healthy()

@@ -38,6 +38,12 @@ static int restore_into(struct restore *restore, const char *path)
 	}
 	if (restore->options->known != 0) /* `quorate recover` asks for confirmation after this */
 		tool_losses_print(restore);
+	if (restore->options->archive != NULL && !restore->options->group_given &&
+	    !restore->layout.has_roster) {
+		(void)printf(
+			"the archive has no list of logs for this time, so created logs serve only "
+			"once quorate-controld runs: start it with the node\n");
+	}
 	(void)printf("node %u's logs have the fingerprint %08x, and work only with nodes that have "
 		     "the same one, or an empty directory\n",
 		     restore->options->node,
