@@ -171,6 +171,36 @@ def test_missed_replacement():
       nodes.wait_voter(3, "_control")
 
 
+def test_lone_repeat():
+  """If one machine repeats the command after the cluster has run, the status names both ways on, and the others' control log survives"""
+  with tap.small_cluster({"control": {"nodes": "1,2,3"}}, security="key") as nodes, controld.Daemons(nodes) as daemons:
+    site = callers.Site(nodes, daemons)
+    start(site, 1, 2, 3)
+    nodes.wait_converged("_control")
+    nodes.quorate("backup", nodes.data(1), "--incomplete", "-o", backup := f"{nodes.directory}/early.backup")
+    halt(nodes, daemons, 1, 2, 3)
+    for node in nodes.nodes:
+      recover(nodes, node, "--control-log", backup, "--yes")
+    start(site, 1, 2, 3)
+    site.user("later")
+    nodes.wait_converged("_control")
+    for node in nodes.nodes:
+      daemons.stop(node)
+    nodes.stop()
+    recover(nodes, 1, "--control-log", backup, "--yes")
+    nodes.start(1, 2)
+    wait_for(lambda: b"has repeated a recovery" in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, 60, "the advice")
+    nodes.stop(1)
+    nodes.start(3)
+    nodes.leader("_control")
+    recover(nodes, 1, "--control-log", "--yes")
+    nodes.start(1)
+    daemons.start()
+    daemons.wait_ready()
+    nodes.wait_healthy()
+    equal(users(site), ["later"], "the users")
+
+
 def role_record(name):
   grants = [{"resource": "logs", "pattern": "orders*", "verbs": ["append"]}]
   return json.dumps({"v": 8, "type": "role.create", "id": name, "by": "", "at_ms": 1, "args": {"name": name, "grants": grants}}).encode() + b"\n"
@@ -234,4 +264,4 @@ def test_other_voters(site):
 
 
 if __name__ == "__main__":
-  tap.run([test_backup, test_no_backup, test_missed_replacement, test_unproven_tail, test_other_voters], production)
+  tap.run([test_backup, test_no_backup, test_missed_replacement, test_lone_repeat, test_unproven_tail, test_other_voters], production)
