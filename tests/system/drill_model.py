@@ -11,6 +11,7 @@ RULES = {
   4: "following the advice ends the problem in bounded time",
 }
 HEADER_BYTES = 600  # At most what retention counts besides a value: headers, and the entries of its session and of elections.
+MOVE_BYTES = 5 * 152  # Retention also counts the five configuration entries that move a replica.
 PEERS_LOSS = re.compile(r"MISSING|ITS RECORDS ARE LOST|what only .* had is lost")
 END_LOSS = re.compile(r"INCOMPLETE|may be missing")
 
@@ -40,6 +41,7 @@ class Record:
   is_owed: bool  # False if it was not acknowledged, or its loss was confirmed. Reading it makes it owed.
   offset: int | None = None
   holders: set = dataclasses.field(default_factory=set)  # the nodes that have reported it as committed
+  moves: int = 0  # of its partition's replicas, before the next record
 
 
 @dataclasses.dataclass
@@ -61,6 +63,7 @@ class Log:
     """Forget the records that the present retention covers. A later, longer retention does not bring them back."""
     newer_bytes, kept = [0] * self.partitions, []
     for record in reversed(self.records):
+      newer_bytes[record.partition] += record.moves * MOVE_BYTES
       if not (0 < self.retention_bytes <= newer_bytes[record.partition] or 0 < self.retention_age_s <= now_s - record.sent_s):
         kept.append(record)
       newer_bytes[record.partition] += len(record.value) + HEADER_BYTES
@@ -105,6 +108,11 @@ class Model:
         if record.partition == group["partition"] and record.offset is not None:
           record.holders -= answering
           record.holders |= {replica["node"] for replica in member_replicas(group) if replica["end"] > record.offset}
+
+  def note_move(self):
+    for log in self.logs.values():
+      for newest in {record.partition: record for record in log.records}.values():
+        newest.moves += 1
 
   def forget_holder(self, node):
     for log in self.logs.values():

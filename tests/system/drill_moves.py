@@ -123,6 +123,8 @@ def delete(operator):
   is_whole = operator.site.running() == operator.site.members()
   if operator.has_archive and is_whole and operator.chance(0.3):
     is_deleted = delete_during_outage(operator, name)
+    if not is_deleted and operator.is_previous_release:  # Its status hides the closed log, so the operator follows the refusal instead.
+      is_deleted = operator.achieve("log", "delete", name).is_done
   elif is_whole and operator.chance(0.3):
     is_deleted = operator.interrupt("log", "delete", name, "--yes").code == 0
     operator.site.wait(lambda: is_deleted or re.search("was deleted|no log", operator.site.run("log", "delete", name, "--yes").text), "the repeated deletion")

@@ -12,6 +12,7 @@ from drill_model import Model, Record, Violation, member_replicas, require
 
 CONFIRMATIONS = ("--incomplete", "--yes")
 ADVISED_COMMANDS = re.compile(r"'quorate ((?:log (?:continue|delete|create)|cluster rebalance|node resume|operation cancel)[^']*)'")
+MOVING_COMMANDS = (("cluster", "rebalance"), ("node", "drain"), ("member", "replace"))
 RECORD_BYTES = 2000
 BRIEF_S = 0.7  # longer than an election's timeout
 ADVICE_AFTER_S = 1  # A problem that ends by itself before this gets no treatment.
@@ -65,7 +66,10 @@ class Operator:
       options.append(offered[0])
 
   def insist(self, *words, confirmations=CONFIRMATIONS):
-    return self.insist_together([words], confirmations)
+    outcome = self.insist_together([words], confirmations)
+    if outcome.is_done and words[:2] in MOVING_COMMANDS:
+      self.model.note_move()
+    return outcome
 
   def achieve(self, *words, confirmations=CONFIRMATIONS):
     """Run a command that the manual prescribes. It may fail while the cluster elects or catches up, but not for long."""
