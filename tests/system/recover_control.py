@@ -6,7 +6,6 @@ import glob
 import json
 import os
 import pathlib
-import re
 import shutil
 import signal
 import subprocess
@@ -142,63 +141,29 @@ def test_no_backup(site):
   check(mode == "required" and int(later_floor) > floor + 1000, f"earlier tickets are valid: {mode} {later_floor}")
 
 
-def test_missed_replacement():
-  """A machine that has missed the first replacement, or a later one, loses the election, and the status names it"""
+def test_late_starts():
+  """A machine that starts late follows the others, whether it has run the command last or has repeated it alone"""
   with tap.small_cluster({"control": {"nodes": "1,2,3"}}, security="key") as nodes, controld.Daemons(nodes) as daemons:
+    def replace(*numbers):
+      for node in numbers:
+        recover(nodes, node, "--control-log", backup, "--yes")
+
     site = callers.Site(nodes, daemons)
     start(site, 1, 2, 3)
-    site.user("early")
     nodes.wait_converged("_control")
     nodes.quorate("backup", nodes.data(1), "--incomplete", "-o", backup := f"{nodes.directory}/early.backup")  # _audit may have no leader yet.
-    for options, expected in ((backup,), ["early"]), ((backup,), ["early"]), ((), []):
-      site.user("unwanted")
-      nodes.wait_converged("_control")
-      halt(nodes, daemons, 1, 2)
-      daemons.kill(3)
-      nodes.stop(3)  # After a kill it may not know that its entries were committed, and then does not diverge.
-      lose(site, 1, 2)
-      equal(len({re.search(r"fingerprint \w+", recover(nodes, node, "--control-log", *options, "--yes"))[0] for node in (1, 2)}), 1, "the fingerprints")
-      nodes.start(1, 3)  # Node 2 would let either of them win.
-      wait_for(lambda: any(row.get("role") == "leader" for row in nodes.replicas("_control").values()), 60, "an election")
-      daemons.start(1)
-      start(site, 2)
-      daemons.wait_ready(1)
-      equal(users(site), expected, "the users")
-      wait_for(lambda: b"DIVERGED on node 3" in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, 60, "the status names node 3")
-      nodes.stop(3)
-      recover(nodes, 3, "--control-log", "--yes")
-      start(site, 3)
-      nodes.wait_voter(3, "_control")
-
-
-def test_lone_repeat():
-  """If one machine repeats the command after the cluster has run, the status names both ways on, and the others' control log survives"""
-  with tap.small_cluster({"control": {"nodes": "1,2,3"}}, security="key") as nodes, controld.Daemons(nodes) as daemons:
-    site = callers.Site(nodes, daemons)
-    start(site, 1, 2, 3)
-    nodes.wait_converged("_control")
-    nodes.quorate("backup", nodes.data(1), "--incomplete", "-o", backup := f"{nodes.directory}/early.backup")
     halt(nodes, daemons, 1, 2, 3)
-    for node in nodes.nodes:
-      recover(nodes, node, "--control-log", backup, "--yes")
-    start(site, 1, 2, 3)
+    replace(1, 2, 3)
+    start(site, 1, 2)
     site.user("later")
-    nodes.wait_converged("_control")
-    for node in nodes.nodes:
-      daemons.stop(node)
-    nodes.stop()
-    recover(nodes, 1, "--control-log", backup, "--yes")
-    nodes.start(1, 2)
-    wait_for(lambda: b"has repeated a recovery" in nodes.quorate("status", check=False, stderr=subprocess.STDOUT).stdout, 60, "the advice")
-    nodes.stop(1)
-    nodes.start(3)
-    nodes.leader("_control")
-    recover(nodes, 1, "--control-log", "--yes")
-    nodes.start(1)
-    daemons.start()
-    daemons.wait_ready()
-    nodes.wait_healthy()
-    equal(users(site), ["later"], "the users")
+    for repeats in False, True:
+      halt(nodes, daemons, 1, 2)
+      replace(*[3] * repeats)
+      start(site, 1, 3)  # Without node 2, either of them needs the other's vote.
+      equal(users(site), ["later"], "the users")
+      start(site, 2)
+      nodes.wait_healthy()
+      halt(nodes, daemons, 3)
 
 
 def role_record(name):
@@ -264,4 +229,4 @@ def test_other_voters(site):
 
 
 if __name__ == "__main__":
-  tap.run([test_backup, test_no_backup, test_missed_replacement, test_lone_repeat, test_unproven_tail, test_other_voters], production)
+  tap.run([test_backup, test_no_backup, test_late_starts, test_unproven_tail, test_other_voters], production)

@@ -109,8 +109,8 @@ static bool plan_control_log(struct ctl_recovery *recovery, qr_nodes *ret_voters
 		return run_control_tool(recovery, *ret_voters, true);
 	}
 	if (recovery->choices->directory_count != 0) {
-		ctl_complain("the control log works on node %u: stop all nodes to replace it on "
-			     "every machine, or name no backup to let this node copy it",
+		ctl_complain("the control log works on node %u: stop all nodes to replace it, or "
+			     "name no backup to let this node copy it",
 			     working_node);
 		return false;
 	}

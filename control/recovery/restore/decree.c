@@ -8,14 +8,13 @@
  *
  * The entries are the same on every node that is restored so, and settled like the rest: nobody
  * votes on them, for who could is lost. So nothing in them may depend on when or where they are
- * written. The exception is the last entry of a replaced control log, which is not settled.
+ * written.
  */
 #include "control/recovery/restore/decree.h"
 
 #include "consensus/base/assert.h"
 #include "consensus/base/configuration.h"
 #include "consensus/base/crc.h"
-#include "control/recovery/backup/backup.h"
 #include "control/recovery/restore/settle.h"
 #include "control/recovery/tool.h"
 #include "storage/format/history.h"
@@ -27,10 +26,8 @@
 #define CONTROL_GROUP 0
 #define PAYLOAD_MAX (QR_BLOCK_BYTES - STORE_ENTRY_HEADER_BYTES)
 #define NODES_TEXT_BYTES 256
-/* More terms than the lost log can have used after its backup. */
+/* A replica that has missed the recovery must not win an election with the lost log's terms. */
 #define TERM_GAP ((qr_term)1 << 24)
-/* The lead of a stricter security mode over a later command. */
-#define MODE_LEAD_US ((qr_term)24 * 3600 * 1000 * 1000)
 
 /** An entry that is written here, and the log that it goes to. */
 struct appending {
@@ -227,37 +224,6 @@ static enum qr_error append_control(const struct appending *appending, struct st
 			     (unsigned long long)(appending->time_ns / QR_MS), name, value);
 }
 
-/**
- * Elections compare the terms of the last entries (Raft §5.4.1). The old log may come from such a
- * recovery too, even from the same backup, so no term on which all machines agree is sure to beat
- * it. Each machine therefore adds an empty entry whose term is its clock. That entry is not
- * settled, so the first leader may replace it: the log's end and chain stay before it.
- */
-static enum qr_error append_clock_entry(const struct appending *appending,
-					const struct tool_decree *decree)
-{
-	struct tool_restored *restored = appending->restored;
-	struct store_prefix last = *appending->last;
-	const struct appending unsettled = {restored, appending->time_ns, &last};
-	/* If the nodes disagree about the mode, the log with the stricter one wins. */
-	qr_term clock_term = tool_wall_ns() / 1000 + decree->mode * MODE_LEAD_US;
-	const struct store_backup_group next = {
-		.continues = true,
-		.term = qr_later(clock_term, qr_later(last.term, decree->term + TERM_GAP))};
-	uint64_t chain = restored->chain;
-	/* The pause keeps the last settled entry out of a frame. */
-	enum qr_error error = tool_restored_pause(restored);
-
-	if (error == QR_OK)
-		error = tool_restored_group(restored, &next);
-	if (error == QR_OK) {
-		error = append(&unsettled, QR_ENTRY_NOOP, (struct qr_span){(const uint8_t *)"", 0},
-			       0);
-	}
-	restored->chain = chain;
-	return error;
-}
-
 /* The daemons act on no state with this origin, but first record their own (announce.c). */
 static enum qr_error replace_control_log(const struct appending *appending,
 					 const struct tool_decree *decree,
@@ -278,7 +244,7 @@ static enum qr_error replace_control_log(const struct appending *appending,
 	}
 	/* The file may name other founders by now, so the replica claims none. */
 	restored->group.configuration = (struct qr_configuration){0};
-	/* Entries that differ by the mode must not have the same term. */
+	/* If the nodes disagree about the mode, the log with the stricter one wins. */
 	restored->group.term += TERM_GAP + decree->mode;
 	(void)snprintf(origin, sizeof(origin), "%016x", STORE_ORIGIN_UNCLAIMED);
 	if (error == QR_OK) {
@@ -293,7 +259,11 @@ static enum qr_error replace_control_log(const struct appending *appending,
 	}
 	if (error == QR_OK)
 		error = append_control(appending, &session, "cluster.restore", "origin", origin);
-	return error == QR_OK ? append_clock_entry(appending, decree) : error;
+	/*
+	 * The old log may come from such a recovery too. Only the slots get this node's own term.
+	 */
+	restored->group.term = qr_later(restored->group.term, decree->term + TERM_GAP);
+	return error;
 }
 
 enum qr_error tool_decree_write(const struct tool_decree *decree, struct tool_restored *restored,

@@ -1,5 +1,4 @@
 /* Explains why members that answer do not keep up with their leaders (health.h). Owns nothing. */
-#include "consensus/wire/control.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/health.h"
@@ -102,31 +101,11 @@ static void find_behind(const struct ctl_cluster *cluster, const struct failure 
 				 : "; wait until it has caught up, before you stop another node");
 }
 
-/** Only a replaced control log can win an election without all committed entries. */
-static bool find_lone_replacement(const struct failure *failure, struct ctl_findings *findings)
-{
-	const struct ctl_replica *leader = failure->leader;
-
-	if (leader->group.group != WIRE_CONTROL_GROUP ||
-	    failure->replica->group.commit <= leader->group.last)
-		return false;
-	ctl_findings_add(findings,
-			 "_control/0 on node %u has changes that node %u lacks, because only that "
-			 "machine has repeated a recovery. To keep them, stop node %u, start all "
-			 "others, and run 'quorate recover --control-log' there without a backup. "
-			 "To drop them, stop all nodes, and repeat the recovery on every machine",
-			 failure->replica->node, leader->node, leader->node);
-	return true;
-}
-
 static void tell_failure(const struct ctl_cluster *cluster, struct failure *failure,
 			 enum ctl_verdict verdict, struct ctl_findings *findings)
 {
 	failure->what = ctl_affected_name(
 		cluster, &(struct ctl_affected){failure->count, failure->replica->group.group});
-	if ((verdict == CTL_VERDICT_STUCK || verdict == CTL_VERDICT_BEHIND) &&
-	    find_lone_replacement(failure, findings))
-		return;
 	if (verdict == CTL_VERDICT_CUT_OFF) {
 		find_deaf(cluster, failure, findings);
 	} else if (verdict == CTL_VERDICT_STUCK) {
