@@ -15,9 +15,10 @@ enum qr_error dp_roster_check_names(const struct dp_config *config, qr_node node
 		return dp_refuse(
 			problem, QR_CONFIG,
 			"node %u: [log %s] is in the configuration, and a log of this name was "
-			"created while the cluster ran: give the section another name, or, if that "
-			"log was deleted since, start this node once without the section",
-			node, saved->logs[l].name);
+			"created while the cluster ran: give the section another name, with "
+			"`renamed_from = %s` if it has had records. If that log was deleted since, "
+			"start this node once without the section",
+			node, saved->logs[l].name, saved->logs[l].name);
 	}
 	return QR_OK;
 }

@@ -184,6 +184,7 @@ def a_sole_replica():
     nodes.start()
     equal(read(nodes), ["one", "two"], "the log on the right disk")
     nodes.stop()
+    copy(nodes, 1, ".right")
     put_back(nodes, 1, ".older")
     nodes.start()
     wait_status(nodes, "quorate log continue")
@@ -191,6 +192,12 @@ def a_sole_replica():
     append(nodes, "three")
     equal(read(nodes), ["one", "three"], "the log")
     nodes.wait_healthy()
+    equal([nodes.quorate("log", "continue", name, "--yes", check=False).returncode for name in ("demo/0", "demo/1")], [0, 1], "the exit statuses")
+    nodes.stop()
+    put_back(nodes, 1, ".right")  # It has a higher end, but lacks "three".
+    nodes.start()
+    wait_status(nodes, "quorate log continue")
+    check(b"even at lower offsets" in (said := nodes.quorate("log", "continue", "--dry-run").stderr), said)
 
 
 def an_archived_sole_replica():

@@ -36,7 +36,11 @@ static const char doc[] =
 static const char archive_advice[] =
 	"THE ARCHIVE may still have these records. If so, it fails once the log continues, and "
 	"reaches no later time for any log. Before you begin a new timeline, save them with "
-	"'quorate log restore LOG --as NAME --at TIME', at the newest time of 'archive status'";
+	"'quorate log restore LOG --as NAME --at TIME', at the newest time of 'archive status'. "
+	"'quorate restore --archive URL --log LOG --incomplete' also reaches later ones";
+static const char fork_warning[] =
+	"IF THE LOG HAS CONTINUED ON ANOTHER DISK OR COPY, all that was appended there is lost "
+	"too, even at lower offsets. To keep those records, stop the node, and put that disk back";
 
 /** A replica that waits, as the operator has seen it. */
 struct waiter {
@@ -44,6 +48,7 @@ struct waiter {
 	qr_node node;
 	qr_nodes awaited;
 	qr_index last;
+	bool is_older_copy; /* The node has had another disk, whose records it cannot know. */
 	enum qr_error status;
 	qr_offset end;
 };
@@ -75,10 +80,13 @@ static struct waiters find_waiters(const struct ctl_cluster *cluster,
 
 			if (awaited == 0 || !is_chosen(chosen, partition))
 				continue;
-			waiters.all[waiters.count++] = (struct waiter){.group = partition->group,
-								       .node = replica->node,
-								       .awaited = awaited,
-								       .last = replica->group.last};
+			waiters.all[waiters.count++] = (struct waiter){
+				.group = partition->group,
+				.node = replica->node,
+				.awaited = awaited,
+				.last = replica->group.last,
+				.is_older_copy = replica->health.stage == WIRE_HEALTH_LOST &&
+						 replica->group.last != 0};
 		}
 	}
 	return waiters;
@@ -195,6 +203,7 @@ static enum ctl_exit give_up(const struct ctl_arguments *arguments, const struct
 	};
 	struct ctl_options *options = arguments->options;
 	bool uses_archive = false;
+	bool has_older_copy = false;
 	enum ctl_exit result;
 
 	if (waiters->count != 0 && !ask_all(options->cluster, waiters, false))
@@ -207,6 +216,10 @@ static enum ctl_exit give_up(const struct ctl_arguments *arguments, const struct
 	(void)fflush(stdout);
 	for (uint32_t m = 0; m < options->cluster->member_count; m++)
 		uses_archive |= options->cluster->members[m].health.uses_archive;
+	for (uint32_t w = 0; w < waiters->count; w++)
+		has_older_copy |= waiters->all[w].is_older_copy;
+	if (has_older_copy)
+		ctl_complain("%s", fork_warning);
 	if (waiters->count != 0 && uses_archive)
 		ctl_complain("%s", archive_advice);
 	if (waiters->count == 0 || arguments->dry_run)
@@ -222,6 +235,21 @@ static enum ctl_exit give_up(const struct ctl_arguments *arguments, const struct
 	if (result == CTL_EXIT_OK && !options->json)
 		printf("these partitions serve again\n");
 	return result;
+}
+
+/** False if the operator has named a partition that does not exist, or that has no leader. */
+static bool do_chosen_serve(const struct ctl_cluster *cluster, const struct ctl_log_name *chosen)
+{
+	bool exists = false;
+
+	for (uint32_t p = 0; p < cluster->partition_count; p++) {
+		if (!is_chosen(chosen, &cluster->partitions[p]))
+			continue;
+		if (ctl_cluster_leader(cluster, cluster->partitions[p].group) == NULL)
+			return false;
+		exists = true;
+	}
+	return exists;
 }
 
 static enum ctl_exit run(struct ctl_arguments *arguments)
@@ -240,6 +268,9 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 		return CTL_EXIT_FAILED;
 	waiters = find_waiters(cluster, &arguments->log);
 	result = give_up(arguments, &waiters);
+	if (waiters.count == 0 && arguments->log.log != NULL && !arguments->dry_run &&
+	    !do_chosen_serve(cluster, &arguments->log))
+		result = CTL_EXIT_FAILED;
 	free(waiters.all);
 	return result;
 }

@@ -8,6 +8,7 @@
 #include "control/cli/terminal/confirm.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/history.h"
 
 #include "consensus/base/assert.h"
 
@@ -63,6 +64,27 @@ static bool restore(struct ctl_recovery *recovery)
 	if (!arguments->dry_run)
 		ctl_recovery_add(recovery, "%s", recovery->place.fresh);
 	return ctl_recovery_run_command(recovery);
+}
+
+/** A node that is restored from a source leaves the history that its directory has. */
+static void warn_of_lockout(struct ctl_recovery *recovery)
+{
+	struct dp_ask asks[CTL_RECOVERY_ASKS_MAX];
+	uint32_t count = ctl_recovery_list_peers(recovery, 0, asks);
+	qr_nodes running = 0;
+
+	ctl_history_follow(recovery->target->config, recovery->node->node);
+	if (!ctl_recovery_ask(recovery, asks, count, NULL))
+		return;
+	for (uint32_t i = 0; i < count; i++)
+		running |= asks[i].done ? qr_nodes_of(asks[i].node) : 0;
+	if (running != 0) {
+		(void)printf(
+			"Node %u belongs to the running nodes %s, which WILL LOCK IT OUT. Stop and "
+			"recover every machine with the same options, or else decline and "
+			"start this node as it is.\n",
+			recovery->node->node, ctl_units_nodes(running).text);
+	}
 }
 
 /* ---- a lost majority ---- */
@@ -249,6 +271,8 @@ static bool prepare(struct ctl_recovery *recovery)
 				     : "so it starts empty: the records that only it has are lost");
 	}
 	warn_of_return(recovery);
+	if (has_source && place->has_logs && !recovery->choices->is_trial)
+		warn_of_lockout(recovery);
 	if (!is_survivor(recovery) && (place->has_logs || place->earlier != NULL) &&
 	    !recovery->choices->is_trial)
 		ctl_recovery_compare(recovery, place->has_logs ? place->data : place->earlier);
