@@ -167,11 +167,11 @@ Many commands have these options:
 
 	The command skips the records of aborted transactions, though --last counts them. It waits for undecided transactions, and fails if that takes longer than --timeout.
 
-	With --consumer-group, the command shares the partitions with the group's other members, resumes at the group's offsets, and commits what it has written out. --from start, --from end and --since then apply only where the group has no offset yet.
+	With --consumer-group, the command shares the partitions with the group's other members, resumes at the group's offsets, and commits the records that have reached a file or the next program. --from start, --from end and --since then apply only where the group has no offset yet.
 	- *-0*, *--null*: end records with NUL instead of a newline
 	- *--from*=_OFFSET|start|end_: where to start; default start, the first record kept
 	- *-f*, *--follow*: wait for new records, until interrupted
-	- *-g*, *--consumer-group*=_NAME_: read as a member of this group, and commit what is written out
+	- *-g*, *--consumer-group*=_NAME_: read as a member of this group, and commit what is delivered
 	- *--idle*=_SECONDS_: with --follow: stop after so long without a record
 	- *-k*, *--key*=_KEY_: print only the records with this key
 	- *--last*=_N_: start at the N newest records
@@ -784,8 +784,9 @@ See _records.md_, _conditions.md_, _elections.md_ and _groups.md_ in _develop_, 
 	- *--show* prints local times in RFC 3339, headers as _NAME=VALUE_ with commas, a missing column as empty, and a plain offset beside the column *partition*. If keys or headers may hold tabs or newlines, use *-o json*.
 	- *-g* excludes *-p*, *--from* with an offset, *--last*, *--until* and *--key*. *--lease* is 0.1 to 600 seconds; a member with a slow reader keeps its share, but delays a handover for one lease at most.
 
-	A member commits the records that it has written out whole, once a second and at its end, and then leaves the group. After Ctrl-C or SIGTERM it waits five seconds for that commit, and exits with 1 if it fails. After *kill -9*, the group repeats the records
-	since the last commit. A record in a pipe counts as written, so use *--count* instead of *head*(1).
+	A member commits a record once it is in a file, or once the next program has read it from the pipe or socket. It commits once a second and at its end, and then leaves the group. So it ends only when its output has been read.
+	After Ctrl-C or SIGTERM it waits five seconds for that, and five for the commit, and exits with 1 if the commit fails. After *kill -9*, the group repeats the records
+	since the last commit. *head*(1) reads more than it prints, so use *--count* instead.
 
 	A JSON record has _offset_, and _data_ or _base64_. It may have _key_, _headers_ (objects with _name_ and _value_) and _timestamp_ (RFC 3339 in UTC, nine decimals); binary ones are _key\_base64_, _name\_base64_ and _value\_base64_.
 	Several partitions or *--show* add _partition_ and _append\_time_, and *--show* adds _position_. In CSV, a key or value with a NUL is in base64 too, and the headers are one field of JSON.

@@ -1,13 +1,12 @@
 #!/usr/bin/env python3
-"""`quorate read --consumer-group`: it commits exactly what it has written out, however it ends."""
+"""`quorate read --consumer-group`: it commits exactly what its reader has taken, however it ends."""
 
 import contextlib
-import fcntl
 import os
 import select
 import signal
+import socket
 import subprocess
-import termios
 import time
 
 import tap
@@ -60,23 +59,40 @@ def a_signal(nodes):
   with running(nodes, "read", "wide", "-g", "signalled", "-f", *LONG) as process:
     await_full_pipe(process)
     process.terminate()
-    equal(process.wait(60), OK, "exit status")
     first = process.stdout.read()
+    equal(process.wait(60), OK, "exit status")
   equal(numbers(first + read(nodes, "wide", "signalled")), list(range(COUNT)), "the records")
 
 
 def a_failed_output(nodes):
-  """after a closed pipe or a failed write, the group continues at the first record that was not written whole"""
+  """after a closed pipe or a failed write, the group continues at the first record that was not read whole"""
   nodes.quorate("append", "large", input=b"".join(b"%9999d\n" % number for number in range(40)))
   with running(nodes, "read", "large", "-g", "cut", *LONG) as process:
-    await_full_pipe(process)
-    written_bytes = int.from_bytes(fcntl.ioctl(process.stdout, termios.FIONREAD, bytes(4)), "little")
+    left_bytes = 29999
+    while left_bytes:
+      left_bytes -= len(os.read(process.stdout.fileno(), left_bytes))
     process.stdout.close()
     equal(process.wait(60), OK, "exit status")
-  check(written_bytes % 10000, "the pipe ended between two records")
   with open("/dev/full", "wb") as full:
     equal(nodes.quorate("read", "large", "-g", "cut", *LONG, stdout=full, check=False).returncode, FAILED, "exit status")
-  equal(numbers(read(nodes, "large", "cut")), list(range(written_bytes // 10000, 40)), "the other records")
+  equal(numbers(read(nodes, "large", "cut")), list(range(2, 40)), "the other records")
+
+
+def a_reader_that_dies(nodes):
+  """the records that a reader leaves in a pipe or a socket stay uncommitted, even if all of them fit"""
+  nodes.quorate("append", "few", input=numbered(0, 10))
+  for group, (ours, theirs), first in (("pipe", os.pipe(), 3), ("socket", [end.detach() for end in socket.socketpair()], 0)):
+    with nodes.popen("read", "few", "-g", group, *LONG, stdout=theirs) as process:
+      os.close(theirs)
+      taken = os.read(ours, 7)
+      os.close(ours)
+      equal((taken, process.wait(60)), (b"0\n1\n2\n3", OK), group)
+    equal(numbers(read(nodes, "few", group)), list(range(first, 10)), f"the records after the {group}")
+  ours, theirs = socket.socketpair()
+  with ours, ours.makefile("rb") as lines, nodes.popen("read", "few", "-g", "whole", *LONG, stdout=theirs):
+    theirs.close()
+    equal(lines.read(), numbered(0, 10), "the records in a socket")
+  equal(read(nodes, "few", "whole"), b"", "uncommitted records")
 
 
 def a_slow_reader(nodes):
@@ -106,6 +122,7 @@ def an_outage(nodes):
     first = join()
     ship(0)
     with running(nodes, "read", "wide", "-g", "stranded", "-f", "--retry", "forever") as stranded:
+      stranded.stdout.readline()
       await_full_pipe(stranded)
       nodes.kill_all()
       start = time.monotonic()
@@ -141,5 +158,5 @@ def idle_means_drained(nodes):
 
 
 if __name__ == "__main__":
-  tap.run([fill, refusals, a_signal, a_failed_output, a_slow_reader, an_outage, idle_means_drained],
-          lambda: tap.running_cluster(logs=("demo", "wide:partitions=3", "large", "lasting:partitions=2")))
+  tap.run([fill, refusals, a_signal, a_failed_output, a_reader_that_dies, a_slow_reader, an_outage, idle_means_drained],
+          lambda: tap.running_cluster(logs=("demo", "wide:partitions=3", "large", "few", "lasting:partitions=2")))

@@ -84,6 +84,7 @@ def members(site):
     """a group with a live member shows it, and can be neither reset nor deleted until the member leaves"""
     with site.nodes.popen("read", "orders", "--consumer-group", "billing", "--follow", stdout=subprocess.PIPE) as reader:
         try:
+            lines = [reader.stdout.readline() for _ in range(18)]
             wait_for_data(lambda: group(site, "describe", "orders", "billing")["lag_records"] == 0, 60, "no lag")
             table = site.nodes.quorate("consumer-group", "describe", "orders", "billing").stdout.decode()
             diag(table)
@@ -95,7 +96,7 @@ def members(site):
                   "group-active", "a commit over HTTP")
         finally:
             reader.terminate()
-        equal(len(reader.stdout.readlines()), 18, "records after the reset")
+        equal(b"".join(lines + reader.stdout.readlines()).count(b"\n"), 18, "records after the reset")
     wait_for(lambda: group(site, "list", "orders")[0]["members"] == 0, 60, "the member has left")
     group(site, "delete", "orders", "billing", "--dry-run")
     equal(offsets(group(site, "delete", "orders", "billing")), [10, 11, 12], "what was deleted")

@@ -1,7 +1,11 @@
 /*
- * `quorate read --consumer-group`. A record is marked once write(2) has taken its last byte, and
- * the output is empty before each fetch, in which the library may hand a partition over. After a
- * crash the group repeats the records since the last commit, and skips none.
+ * `quorate read --consumer-group`. A record is marked once its last byte is in a file, or has left
+ * the pipe or socket for the next program. All records are marked before each fetch, in which the
+ * library may hand a partition over. After a crash the group repeats the records since the last
+ * commit, and skips none.
+ *
+ * No event says that a pipe is empty. So the member shrinks its pipe to one page, which has room
+ * only while it is empty. That is only for speed: the marks rely on the count of unread bytes.
  *
  * The command never blocks in write(2), because it must renew its lease beside a slow reader. It
  * waits until a pipe has room, and then writes at most PIPE_BUF bytes of whole records. So members
@@ -15,45 +19,91 @@
 #include "consensus/base/assert.h"
 #include "dataplane/client/quorate_groups.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/sockios.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define TURN_MS 100
 #define LEAVE_PATIENCE ((qr_ns)5000 * QR_MS) /* after a signal */
 
-static void mark_written(struct ctl_read_member *member)
+/* An upper bound for the written bytes that still wait for the reader of a pipe or a socket. */
+static uint64_t count_unread(const struct ctl_read_member *member)
 {
+	const struct ctl_output *output = member->output;
+	struct pollfd state = {.fd = STDOUT_FILENO};
+	int size_bytes = 0;
+
+	if (S_ISFIFO(member->mode)) {
+		(void)ioctl(STDOUT_FILENO, FIONREAD, &size_bytes);
+	} else if (S_ISSOCK(member->mode)) {
+		(void)ioctl(STDOUT_FILENO, SIOCOUTQ, &size_bytes);
+		/* A peer that closes with unread bytes empties the queue, and leaves an error. */
+		if (output->failed || (poll(&state, 1, 0) > 0 && (state.revents & POLLERR) != 0))
+			return output->written_bytes;
+	}
+	return qr_earlier((uint64_t)size_bytes, output->written_bytes);
+}
+
+/* Returns true if all printed records are marked. */
+static bool mark_taken(struct ctl_read_member *member)
+{
+	uint64_t taken_bytes = member->output->written_bytes - count_unread(member);
+
 	while (member->marked_count < member->printed_count &&
-	       member->end_bytes[member->marked_count] <= member->output->written_bytes) {
+	       member->end_bytes[member->marked_count] <= taken_bytes) {
 		const struct quorate_record *record = &member->records[member->marked_count++];
 
 		/* This fails if the member has lost the partition, which a notice then reports. */
 		(void)quorate_consumer_mark(member->consumer, record->partition,
 					    record->offset + 1);
 	}
+	return member->marked_count == member->printed_count;
 }
 
-/* Serve the client until standard output takes bytes. Returns false if a signal ended the wait. */
-static bool await_room(const struct ctl_read_member *member, bool may_stop)
+/* Serve the client for up to `most_ms`. Returns the events of standard output, as poll(2) does. */
+static int turn(const struct ctl_read_member *member, short events, int most_ms)
 {
 	struct quorate_client *client = member->connection->client;
-	struct pollfd waits[] = {{.fd = STDOUT_FILENO, .events = POLLOUT},
+	struct pollfd waits[] = {{.fd = STDOUT_FILENO, .events = events},
 				 {.fd = quorate_fd(client), .events = POLLIN}};
+	int wait_ms = quorate_next_timeout(client);
 
-	do {
-		int wait_ms = quorate_next_timeout(client);
+	(void)poll(waits, 2, wait_ms < 0 || wait_ms > most_ms ? most_ms : wait_ms);
+	if (wait_ms == 0 || waits[1].revents != 0)
+		(void)quorate_poll(client, 0);
+	return waits[0].revents;
+}
 
-		if (may_stop && ctl_interrupt_is_wanted())
-			return false;
-		(void)poll(waits, 2, wait_ms < 0 || wait_ms > TURN_MS ? TURN_MS : wait_ms);
-		if (wait_ms == 0 || waits[1].revents != 0)
-			(void)quorate_poll(client, 0);
-	} while (waits[0].revents == 0);
-	return true;
+/* Wait until the reader has taken the written records or is gone, or a while after a signal. */
+static void await_reader(struct ctl_read_member *member)
+{
+	qr_ns until = UINT64_MAX;
+	int pause_ms = 0;
+	int events = 0;
+
+	while (member->printed_count != 0 &&
+	       member->end_bytes[member->printed_count - 1] > member->output->written_bytes)
+		member->printed_count--; /* the output has closed before this record's end */
+	while (!mark_taken(member)) {
+		if ((events & ~POLLOUT) != 0 || member->output->failed ||
+		    ctl_clock_now() >= until) {
+			member->output->closed = true;
+			return;
+		}
+		if (until == UINT64_MAX && ctl_interrupt_is_wanted())
+			until = ctl_clock_now() + LEAVE_PATIENCE;
+		/* A socket or a large pipe has room before it is empty, so only a timer helps. */
+		pause_ms = events == POLLOUT ? MIN(2 * pause_ms + 1, TURN_MS) : pause_ms;
+		events = events == POLLOUT ? turn(member, 0, pause_ms)
+					   : turn(member, POLLOUT, TURN_MS);
+	}
 }
 
 static size_t before_write(void *context)
@@ -61,18 +111,23 @@ static size_t before_write(void *context)
 	struct ctl_read_member *member = context;
 	uint64_t written_bytes = member->output->written_bytes;
 	size_t size_bytes = PIPE_BUF;
-	size_t next;
+	size_t next = member->written_count;
+	bool is_between;
 
-	mark_written(member);
-	next = member->marked_count;
-	/* A signal stops the output only between two records. */
-	if (!await_room(member, written_bytes == (next != 0 ? member->end_bytes[next - 1]
-							    : member->start_bytes)))
-		return 0;
+	while (next < member->printed_count && member->end_bytes[next] <= written_bytes)
+		next++;
+	member->written_count = next;
+	is_between =
+		written_bytes == (next != 0 ? member->end_bytes[next - 1] : member->start_bytes);
+	do { /* A signal stops the output only between two records. */
+		if (is_between && ctl_interrupt_is_wanted())
+			return 0;
+	} while (turn(member, POLLOUT, TURN_MS) == 0);
+	(void)mark_taken(member);
 	for (; next < member->printed_count && member->end_bytes[next] - written_bytes <= PIPE_BUF;
 	     next++)
 		size_bytes = (size_t)(member->end_bytes[next] - written_bytes);
-	return member->is_file ? SIZE_MAX : size_bytes;
+	return S_ISREG(member->mode) ? SIZE_MAX : size_bytes;
 }
 
 int ctl_read_member_join(struct ctl_read_member *member, const struct ctl_connection *connection,
@@ -83,11 +138,13 @@ int ctl_read_member_join(struct ctl_read_member *member, const struct ctl_connec
 	struct stat status;
 	char lease_ms[24] = "";
 	char log_id[24];
+	int error;
 
 	*member = (struct ctl_read_member){
 		.connection = connection,
 		.output = output,
-		.is_file = fstat(STDOUT_FILENO, &status) == 0 && S_ISREG(status.st_mode),
+		.mode = fstat(STDOUT_FILENO, &status) == 0 ? status.st_mode : 0,
+		.pipe_bytes = fcntl(STDOUT_FILENO, F_GETPIPE_SZ),
 	};
 	output->before_write = before_write;
 	output->context = member;
@@ -96,13 +153,16 @@ int ctl_read_member_join(struct ctl_read_member *member, const struct ctl_connec
 			       (uint64_t)(choices->lease / QR_MS));
 	}
 	(void)snprintf(log_id, sizeof(log_id), "%" PRIu64, choices->log_id);
-	return quorate_consumer_open(connection->client, connection->log,
-				     QUORATE_LIST("group", choices->group, "commit", "explicit",
-						  "notices", "yes", "lease_ms", lease_ms, "follow",
-						  arguments->own->follow ? "yes" : "no",
-						  "isolation", ctl_choices_isolation(choices),
-						  "log_id", log_id, setting, value),
-				     &member->consumer);
+	error = quorate_consumer_open(connection->client, connection->log,
+				      QUORATE_LIST("group", choices->group, "commit", "explicit",
+						   "notices", "yes", "lease_ms", lease_ms, "follow",
+						   arguments->own->follow ? "yes" : "no",
+						   "isolation", ctl_choices_isolation(choices),
+						   "log_id", log_id, setting, value),
+				      &member->consumer);
+	if (error == QUORATE_OK && member->pipe_bytes > 0)
+		(void)fcntl(STDOUT_FILENO, F_SETPIPE_SZ, PIPE_BUF);
+	return error;
 }
 
 bool ctl_read_member_print(struct ctl_read_member *member, const struct quorate_record *records,
@@ -131,8 +191,8 @@ bool ctl_read_member_print(struct ctl_read_member *member, const struct quorate_
 			output->written_bytes + output->used_bytes;
 	}
 	ctl_output_flush(output);
-	mark_written(member);
-	member->printed_count = member->marked_count = 0;
+	await_reader(member);
+	member->printed_count = member->written_count = member->marked_count = 0;
 	return !is_opaque;
 }
 
@@ -152,6 +212,8 @@ int ctl_read_member_leave(struct ctl_read_member *member)
 	qr_ns until = UINT64_MAX;
 	int error;
 
+	if (member->pipe_bytes > 0) /* for a later writer */
+		(void)fcntl(STDOUT_FILENO, F_SETPIPE_SZ, member->pipe_bytes);
 	do {
 		if (until == UINT64_MAX && ctl_interrupt_is_wanted())
 			until = ctl_clock_now() + LEAVE_PATIENCE;

@@ -1,11 +1,13 @@
 /*
- * `read` as a member of a consumer group: it commits the records that it has written out.
+ * `read` as a member of a consumer group: it commits the records that its reader has taken.
  */
 #ifndef CTL_CLI_READ_MEMBER_H
 #define CTL_CLI_READ_MEMBER_H
 
 #include "control/cli/records/connection.h"
 #include "control/cli/records/output.h"
+
+#include <sys/types.h>
 
 #define CTL_READ_MEMBER_RECORDS_MAX 256
 
@@ -17,8 +19,10 @@ struct ctl_read_member {
 	uint64_t end_bytes[CTL_READ_MEMBER_RECORDS_MAX]; /* where each of them ends in the output */
 	uint64_t start_bytes;				 /* where the first one starts */
 	size_t printed_count;				 /* records that have an end */
+	size_t written_count;				 /* of those, the ones written whole */
 	size_t marked_count;
-	bool is_file; /* standard output never waits for a reader */
+	mode_t mode;	/* of standard output */
+	int pipe_bytes; /* the size that the pipe had before the member shrank it; or negative */
 };
 
 /**
@@ -28,7 +32,10 @@ struct ctl_read_member {
  */
 int ctl_read_member_join(struct ctl_read_member *member, const struct ctl_connection *connection,
 			 struct ctl_output *output, const char *setting, const char *value);
-/** Write out and mark the result of one fetch. Returns false if it stopped at an opaque record. */
+/**
+ * Write out the result of one fetch, and mark what the reader of standard output takes.
+ * Returns false if it stopped at an opaque record.
+ */
 bool ctl_read_member_print(struct ctl_read_member *member, const struct quorate_record *records,
 			   size_t count);
 /** After a fetch without records: mark the aborted records that the consumer has skipped. */

@@ -39,8 +39,9 @@ static const char doc[] =
 	"undecided transactions, and fails if that takes longer than --timeout.\n"
 	"\n"
 	"With --consumer-group, the command shares the partitions with the group's other members, "
-	"resumes at the group's offsets, and commits what it has written out. --from start, --from "
-	"end and --since then apply only where the group has no offset yet.\n"
+	"resumes at the group's offsets, and commits the records that have reached a file or the "
+	"next program. --from start, --from end and --since then apply only where the group has no "
+	"offset yet.\n"
 	"\n"
 	"Examples:\n"
 	"  quorate read events --last 10 --follow\n"
@@ -264,8 +265,8 @@ static const struct ctl_usage_item items[] = {
 	{"uncommitted", 0, NULL, "also print the records of undecided and aborted transactions",
 	 CTL_AT_OWN(reading.uncommitted), NULL},
 	{"consumer-group", 'g', "NAME",
-	 "read as a member of this group, and commit what is written out",
-	 CTL_AT_OWN(reading.group), NULL},
+	 "read as a member of this group, and commit what is delivered", CTL_AT_OWN(reading.group),
+	 NULL},
 	{"lease", 0, "SECONDS",
 	 "the group replaces a member that is silent for so long; default 10",
 	 CTL_AT_OWN(reading.lease), ctl_options_time},
