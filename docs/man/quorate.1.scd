@@ -165,7 +165,7 @@ Many commands have these options:
 
 	With -o json, each record is an object with "data" if it is UTF-8 text or "base64" if it is not, and with its key, headers and timestamp. -o csv prints every column but position. On a terminal, control characters appear as text (ESC as ^[), except with --raw.
 
-	The command skips the records of aborted transactions, though --last counts them. It waits for undecided transactions, and fails if that takes longer than --timeout.
+	The command skips the records of aborted transactions. It waits for undecided transactions, and fails if that takes longer than --timeout.
 
 	With --consumer-group, the command shares the partitions with the group's other members, resumes at the group's offsets, and commits the records that have reached a file or the next program. --from start, --from end and --since then apply only where the group has no offset yet.
 	- *-0*, *--null*: end records with NUL instead of a newline
@@ -174,7 +174,7 @@ Many commands have these options:
 	- *-g*, *--consumer-group*=_NAME_: read as a member of this group, and commit what is delivered
 	- *--idle*=_SECONDS_: with --follow: stop after so long without a record
 	- *-k*, *--key*=_KEY_: print only the records with this key
-	- *--last*=_N_: start at the N newest records
+	- *--last*=_N_: start at the N newest records that it would print
 	- *--lease*=_SECONDS_: the group replaces a member that is silent for so long; default 10
 	- *-n*, *--count*=_N_: stop after N records
 	- *--offsets*: the same as --show offset
@@ -776,7 +776,7 @@ See _records.md_, _conditions.md_, _elections.md_ and _groups.md_ in _develop_, 
 
 *read*
 	- *--from*: if the record is deleted, the error names the first one left. Partitions that a list omits start at their first record. To resume, join the last position of each partition, and give the log's id once: _0:15,1:40@7_. The id is the group number of partition 0, and every suggested position has it. Without a consumer group, an interrupted or failed read of several partitions prints such a list on standard error.
-	- *--last* counts all partitions together, including the records that *--key* hides; *--count* does not count those.
+	- *--last* counts all partitions together. Like *--count*, it counts only the records that the command prints, so *--key ada --last 1* gives that key's newest record. For a rare key it may read the whole log.
 	- *--until* also merges by append time. An offset needs a single partition, and a time excludes *--follow*.
 	- *--follow*: *--timeout* alone sets both *--idle* and *--retry*, and reaching either then exits with 1.
 	- *--idle* exits with 0 once the leaders confirm that there is no record, or with 1 if an undecided transaction holds records back for the time of *--retry* beyond that. A member first waits for its share.

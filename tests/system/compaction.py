@@ -80,6 +80,8 @@ def survivors(site):
   await_offsets(site, "users", kept)
   for start in range(len(history) + 1):
     equal(read(site, "users", "--from", str(start)), [history[offset] for offset in kept if offset >= start], f"the records from {start}")
+  for count in (2, 5, 7, 9):
+    equal(read(site, "users", "--last", str(count)), [history[offset] for offset in kept[-count:]], f"the last {count}")
   equal(read(site, "users", "--since", history[6]["append_time"]), [history[offset] for offset in kept[3:]], "the records since a time")
   for until, count, lacks_keys in ((2, 2, False), (9, 4, True), (15, 8, False), (history[10]["append_time"], 4, True), ("2099-01-01", 8, False)):
     done = site.nodes.quorate("read", "users", "-o", "json", "--show", "time", "--until", str(until), check=False)

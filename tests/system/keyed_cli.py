@@ -303,6 +303,8 @@ def key_and_until(nodes):
     nodes.quorate("append", f"chosen/{number % 2}", "--key", "ab"[number % 3 == 0], input=b"%d\n" % number)
   third = objects(nodes, "chosen", "--last", "3")[0]["append_time"]
   for options, wanted in ((["--key", "b", "--last", "6"], b"0 3"), (["--key", "a", "--last", "6", "-n", "3"], b"1 2 4"), (["--key", ""], b""),
+                          (["--key", "b", "--last", "1"], b"3"), (["--key", "a", "--last", "3"], b"2 4 5"), (["--key", "c", "--last", "1"], b""),
+                          (["--until", third, "--last", "2"], b"1 2"), (["-p", "1", "--key", "b", "--last", "1", "-f", "--idle", "0.3"], b"3"),
                           (["--until", third], b"0 1 2"), (["--until", third, "--key", "a"], b"1 2"), (["-p", "1", "--until", "2"], b"1 3"),
                           (["-p", "1", "--until", "0"], b""), (["-p", "1", "--until", "99"], b"1 3 5"), (["-p", "1", "--until", "3", "-f"], b"1 3 5"),
                           (["-p", "2", "-f", "--idle", "0.3"], b"")):

@@ -128,6 +128,7 @@ def kafka_batches(site):
     equal(connection.search("batches", later_ms + 1), (0, later_ms + 1, 3), "the search")
   equal(consume(site, "batches", 4), digests([value(1, 2 * MIB), *values]), "the committed records")
   equal(read(site, "batches", "--from", "3"), digests(values[1:]), "the rest of the batch")
+  equal([read(site, "batches", "--last", count) for count in "24"], [digests(values[1:]), digests([value(1, 2 * MIB), *values])], "the last records")
 
 
 def compaction(site):

@@ -165,6 +165,8 @@ def readers(site):
         equal(refused(site, 1, "'quorate transaction list'", "read", "gaps/0", "--timeout", "2").stdout, b"first\n", "a read to the end")
         refused(site, 1, "undecided", "read", "gaps", "--follow", "--idle", "0.1", "--retry", "1")
         equal(read(site, "gaps/0", "--until", "1"), ["first"], "a read that ends before the transaction")
+        refused(site, 1, "'quorate transaction list'", "read", "gaps/0", "--last", "1", "--timeout", "2")
+        equal((read(site, "gaps/0", "--last", "1", "--follow", "--count", "1"), log.values(partition=0, last=1)), (["first"],) * 2, "the last visible record")
         for found in (read(site, "gaps/0", "--uncommitted"), log.values(partition=0, uncommitted=1)):
             equal((found.index("behind"), found[1][:2]), (behind, "xx"), "uncommitted records")
         seen, position = [], "start"
@@ -183,7 +185,8 @@ def readers(site):
             finally:
                 reader.kill()
     refused(site, 1, "line", "transaction", "run", input=filler("gaps") + b"[]")  # the partition now ends with aborted records
-    equal((read(site, "gaps/0"), read(site, "gaps/0", "--last", "1")), (["first", "behind"], []), "the records")
+    equal((read(site, "gaps/0"), read(site, "gaps/0", "--last", "1")), (["first", "behind"], ["behind"]), "the records")
+    equal((read(site, "gaps", "--last", "2"), log.values(last=2)), (["behind", "beside"],) * 2, "the last two")
     equal((log.values(), log.get().json["more"]), (["first", "behind", "beside"], False), "the page")
     equal(sorted(read(site, "gaps", "--consumer-group", "all")), ["behind", "beside", "first"], "a member's records")
     equal(site.local().get("/v1/logs/gaps/consumer-groups/all")["lag_records"], 0, "the lag behind aborted records")

@@ -154,38 +154,58 @@ static bool wants_more(const struct reading *reading)
 	       !ctl_interrupt_is_wanted();
 }
 
+static bool has_key(const struct quorate_record *record, const char *key)
+{
+	return key == NULL || (record->flags & QUORATE_RECORD_OPAQUE) != 0 ||
+	       (record->key != NULL && record->key_bytes == strlen(key) &&
+		memcmp(record->key, key, record->key_bytes) == 0);
+}
+
+static bool is_past_until(const struct ctl_read_choices *choices,
+			  const struct quorate_record *record)
+{
+	return choices->until_kind != CTL_UNTIL_NONE &&
+	       (choices->until_kind == CTL_UNTIL_OFFSET ? record->offset
+							: record->append_time_ns) >= choices->until;
+}
+
+static bool is_printed(const void *context, const struct quorate_record *record)
+{
+	const struct ctl_read_choices *choices = context;
+
+	return has_key(record, choices->key) && !is_past_until(choices, record);
+}
+
 static int open_consumer(struct reading *reading, const char *setting, const char *value,
 			 bool merges)
 {
 	bool follows = reading->arguments->own->follow && !merges;
-	const char *partitions = reading->arguments->own->reading.partitions;
+	const struct ctl_read_choices *choices = &reading->arguments->own->reading;
+	const char *partitions = choices->partitions;
 	char partition[24] = "";
 	char log_id[24];
+	int error;
 
 	(void)snprintf(log_id, sizeof(log_id), "%" PRIu64, reading->log_id);
 	/* A log with one partition may gain more, and --until OFFSET means the first. */
 	if (!ctl_connection_is_whole(&reading->connection) &&
 	    (!follows || reading->arguments->log.partition != CTL_PARTITION_UNSET ||
-	     reading->arguments->own->reading.until_kind == CTL_UNTIL_OFFSET)) {
+	     choices->until_kind == CTL_UNTIL_OFFSET)) {
 		(void)snprintf(partition, sizeof(partition), "%" PRIu64,
 			       reading->connection.partition);
 	}
 	quorate_consumer_close(reading->consumer);
 	reading->consumer = NULL;
-	return quorate_consumer_open(
+	error = quorate_consumer_open(
 		reading->connection.client, reading->connection.log,
 		QUORATE_LIST("partitions", partitions != NULL ? partitions : partition, "follow",
 			     follows ? "yes" : "no", "order", merges ? "time" : "partition",
-			     "log_id", log_id, "isolation",
-			     ctl_choices_isolation(&reading->arguments->own->reading), setting,
+			     "log_id", log_id, "isolation", ctl_choices_isolation(choices), setting,
 			     value),
 		&reading->consumer);
-}
-
-static bool has_key(const struct quorate_record *record, const char *key)
-{
-	return record->key != NULL && record->key_bytes == strlen(key) &&
-	       memcmp(record->key, key, record->key_bytes) == 0;
+	if (error == QUORATE_OK && (choices->key != NULL || choices->until_kind != CTL_UNTIL_NONE))
+		dp_admin_count_only(reading->consumer, is_printed, choices);
+	return error;
 }
 
 /* The command leaves out a partition's records from `offset` on, because of --until. */
@@ -209,16 +229,12 @@ static size_t choose(struct reading *reading, struct quorate_record *records, si
 	for (size_t i = 0; i < count; i++) {
 		const struct quorate_record *record = &records[i];
 		bool by_offset = choices->until_kind == CTL_UNTIL_OFFSET;
-		bool is_late =
-			reading->is_done ||
-			(choices->until_kind != CTL_UNTIL_NONE &&
-			 (by_offset ? record->offset : record->append_time_ns) >= choices->until);
+		bool is_late = reading->is_done || is_past_until(choices, record);
 
 		if (is_late)
 			note_stop(reading, record->partition, record->offset);
 		reading->is_done = is_late || (by_offset && record->offset + 1 == choices->until);
-		if (!is_late && (choices->key == NULL || has_key(record, choices->key) ||
-				 (record->flags & QUORATE_RECORD_OPAQUE) != 0))
+		if (!is_late && has_key(record, choices->key))
 			records[kept++] = *record;
 	}
 	return kept;
@@ -328,6 +344,7 @@ static void tell_of_hold(struct reading *reading, qr_ns quiet)
 static int print_all(struct reading *reading)
 {
 	qr_ns patience = patience_of(reading->arguments);
+	qr_ns started = ctl_clock_now();
 	qr_ns quiet_since = 0;
 	int error;
 
@@ -337,6 +354,8 @@ static int print_all(struct reading *reading)
 		if (error == QUORATE_AGAIN && is_member(reading) &&
 		    quorate_consumer_partitions(reading->consumer) != 0)
 			error = QUORATE_OK;
+		if (error == QUORATE_AGAIN) /* --last reads before it is ready */
+			tell_of_hold(reading, ctl_clock_now() - started);
 	} while (ctl_connection_is_passing(error) && !ctl_interrupt_is_wanted());
 	reading->output.log_id = quorate_consumer_log_id(reading->consumer);
 	if (error == QUORATE_OK && !reading->has_begun)

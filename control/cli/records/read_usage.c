@@ -34,9 +34,8 @@ static const char doc[] =
 	"position. On a terminal, control characters appear as text (ESC as ^[), except with "
 	"--raw.\n"
 	"\n"
-	"The command skips the records of aborted transactions, though --last counts them. It "
-	"waits for "
-	"undecided transactions, and fails if that takes longer than --timeout.\n"
+	"The command skips the records of aborted transactions. It waits for undecided "
+	"transactions, and fails if that takes longer than --timeout.\n"
 	"\n"
 	"With --consumer-group, the command shares the partitions with the group's other members, "
 	"resumes at the group's offsets, and commits the records that have reached a file or the "
@@ -256,7 +255,8 @@ static const struct ctl_usage_item items[] = {
 	 read_partitions},
 	{"from", 0, "OFFSET|start|end", "where to start; default start, the first record kept",
 	 CTL_AT_OWN(reading), read_from},
-	{"last", 0, "N", "start at the N newest records", CTL_AT_OWN(reading), read_last},
+	{"last", 0, "N", "start at the N newest records that it would print", CTL_AT_OWN(reading),
+	 read_last},
 	{"since", 0, "TIME", "start at the first record appended at or after TIME",
 	 CTL_AT_OWN(reading), read_since},
 	{"until", 0, "OFFSET|TIME", "stop before this offset or append time", CTL_AT_OWN(reading),

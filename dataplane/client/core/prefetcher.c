@@ -860,6 +860,7 @@ void dp_queue_probe(struct dp_queue *queue, qr_offset offset)
 	QR_ASSERT(!queue->is_probing || queue->probe == offset);
 	queue->is_probing = true;
 	queue->probe = offset;
+	queue->probe_ns = queue->room_bytes = 0; /* these described an earlier position */
 }
 
 void dp_queue_skip_deleted(struct dp_queue *queue)
@@ -946,6 +947,11 @@ struct dp_queue *dp_prefetcher_add(struct dp_prefetcher *prefetcher,
 	prefetcher->room_bytes = (uint32_t)qr_earlier(qr_earlier(room_bytes, DP_USUAL_BYTES),
 						      config->record_max_bytes);
 	return queue;
+}
+
+void dp_prefetcher_treat_until(struct dp_prefetcher *prefetcher, bool until_is_end)
+{
+	prefetcher->config.until_is_end = until_is_end;
 }
 
 void dp_prefetcher_treat_large(struct dp_prefetcher *prefetcher, enum dp_large_records large)

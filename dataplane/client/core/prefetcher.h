@@ -12,6 +12,8 @@ enum dp_large_records { DP_LARGE_AHEAD, DP_LARGE_WHEN_NEXT, DP_LARGE_REFUSED };
 
 /** The default is DP_LARGE_AHEAD. Fetches that have started continue. */
 void dp_prefetcher_treat_large(struct dp_prefetcher *prefetcher, enum dp_large_records large);
+/** Change `until_is_end` of the configuration, while all queues are stopped. */
+void dp_prefetcher_treat_until(struct dp_prefetcher *prefetcher, bool until_is_end);
 /** End the fetches that are over, and resume those that have room. */
 void dp_prefetcher_collect(struct dp_prefetcher *prefetcher, qr_ns now_ns);
 /** Start fetches for the queues that need one, in turn. */

@@ -6,6 +6,13 @@
 
 /** Whether the consumer waits for an undecided transaction. One that follows may not know. */
 bool dp_admin_is_held_back(struct quorate_consumer *consumer);
+/**
+ * Make the setting `last` count only the records that `counts` accepts. The consumer still returns
+ * the others after its start. Call it straight after the open.
+ */
+void dp_admin_count_only(struct quorate_consumer *consumer,
+			 bool (*counts)(const void *context, const struct quorate_record *record),
+			 const void *context);
 /** Whether the partition was added after its log was created. The consumer must be ready. */
 bool dp_admin_is_added(const struct quorate_consumer *consumer, uint32_t partition);
 /**

@@ -90,6 +90,7 @@ void dp_source_review(struct dp_source *source)
 		dp_merge_remove(&consumer->merge, index);
 		source->is_listed = false;
 	}
+	source->at.is_loose |= consumer->phase == DP_PHASE_COUNTING;
 	consumer->starved = consumer->starved - source->is_starved + is_starved;
 	source->is_starved = is_starved;
 	if (first == NULL) {
@@ -185,12 +186,18 @@ static const struct dp_source *awaited_source(const struct quorate_consumer *con
 	return source != NULL && dp_queue_peek(source->queue) == NULL ? source : NULL;
 }
 
-static bool has_record(const struct quorate_consumer *consumer)
+static bool has_batch(const struct quorate_consumer *consumer)
 {
 	const struct dp_source *source = next_source(consumer);
 
-	return source != NULL && (consumer->member == NULL || consumer->is_current) &&
+	return source != NULL &&
 	       (source == consumer->current || dp_queue_peek(source->queue) != NULL);
+}
+
+static bool has_record(const struct quorate_consumer *consumer)
+{
+	return consumer->phase == DP_PHASE_READING &&
+	       (consumer->member == NULL || consumer->is_current) && has_batch(consumer);
 }
 
 /** Growing moves the headers, so only a call's first record with headers may cause it. */
@@ -369,6 +376,19 @@ static int refuse(const struct quorate_consumer *consumer)
 	return consumer->was_refused ? QUORATE_INTERRUPTED : dp_handle_lack_memory();
 }
 
+bool dp_consumer_take_own(struct quorate_consumer *consumer, struct quorate_record *ret_record)
+{
+	dp_prefetcher_release(consumer->prefetcher);
+	consumer->was_refused = false;
+	if (!has_batch(consumer))
+		return false;
+	if (take(consumer, NULL, ret_record))
+		return true;
+	if (!consumer->was_refused)
+		dp_handle_end(&consumer->handle, dp_handle_lack_memory());
+	return false;
+}
+
 static int check_ready(void *context)
 {
 	const struct quorate_consumer *consumer = context;
@@ -378,7 +398,10 @@ static int check_ready(void *context)
 	if (consumer->member != NULL && !consumer->member->is_leaving &&
 	    !(consumer->is_current && dp_member_is_settled(consumer->member)))
 		return QUORATE_AGAIN;
-	return consumer->phase == DP_PHASE_READING ? QUORATE_OK : QUORATE_AGAIN;
+	if (consumer->phase == DP_PHASE_READING)
+		return QUORATE_OK;
+	return consumer->refuses_large && dp_admin_needs_large(consumer) ? QUORATE_INTERRUPTED
+									 : QUORATE_AGAIN;
 }
 
 static bool has_notice(const struct quorate_consumer *consumer)
@@ -609,6 +632,15 @@ bool dp_admin_is_held_back(struct quorate_consumer *consumer)
 	return trouble(consumer) == QUORATE_LOCKED;
 }
 
+void dp_admin_count_only(struct quorate_consumer *consumer,
+			 bool (*counts)(const void *context, const struct quorate_record *record),
+			 const void *context)
+{
+	QR_ASSERT(consumer->phase < DP_PHASE_COUNTING);
+	consumer->counts = counts;
+	consumer->counts_context = context;
+}
+
 bool dp_admin_is_added(const struct quorate_consumer *consumer, uint32_t partition)
 {
 	return partition >= dp_handle_count_original(&consumer->handle);
@@ -708,6 +740,7 @@ void quorate_consumer_close(struct quorate_consumer *consumer)
 	}
 	free(consumer->merge.heads);
 	free(consumer->seeks);
+	free(consumer->last.matches);
 	free(consumer->sources);
 	free(consumer->headers);
 	free(consumer->scratch);

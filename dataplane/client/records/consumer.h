@@ -18,10 +18,11 @@ struct dp_source {
 	struct dp_queue *queue;
 	struct dp_fetch_position at; /* its error ends the consumer when the queue is empty */
 	uint64_t next;
-	bool is_asked;	  /* a question about its start is under way */
-	bool is_listed;	  /* in the merge, or the current one */
-	bool is_starved;  /* it is not listed, and more is to come */
-	uint64_t time_ns; /* of its next record, when it was listed */
+	uint64_t first_end; /* of the partition, when the consumer started */
+	bool is_asked;	    /* a question about its start is under way */
+	bool is_listed;	    /* in the merge, or the current one */
+	bool is_starved;    /* it is not listed, and more is to come */
+	uint64_t time_ns;   /* of its next record, when it was listed */
 
 	/* in a group */
 	uint64_t tenure;       /* of the claim under which the source reads; 0: it has none */
@@ -34,7 +35,13 @@ struct dp_source {
 	uint32_t notices; /* that wait for the caller */
 };
 
-enum dp_consumer_phase { DP_PHASE_FINDING, DP_PHASE_ASKING, DP_PHASE_SEEKING, DP_PHASE_READING };
+enum dp_consumer_phase {
+	DP_PHASE_FINDING,
+	DP_PHASE_ASKING,
+	DP_PHASE_SEEKING,
+	DP_PHASE_COUNTING, /* the consumer itself takes the records of a window (seek.h) */
+	DP_PHASE_READING,
+};
 
 struct quorate_consumer {
 	struct dp_handle handle;
@@ -51,6 +58,8 @@ struct quorate_consumer {
 	uint32_t answered;
 	struct dp_seek *seeks; /* one for each source */
 	struct dp_seek_last last;
+	bool (*counts)(const void *context, const struct quorate_record *record); /* NULL: all do */
+	const void *counts_context;
 
 	/* taking */
 	struct dp_merge merge; /* the sources that have batches, or whose queues are deferred */
@@ -91,6 +100,8 @@ void dp_source_review(struct dp_source *source);
 void dp_source_empty(struct dp_source *source);
 /** Forget the records that the caller has not taken, and fetch again from `next`. */
 void dp_source_read_again(struct dp_source *source);
+/** Take the next record for the consumer's own use. Returns false if none is ready. */
+bool dp_consumer_take_own(struct quorate_consumer *consumer, struct quorate_record *ret_record);
 /** Advance everything that the consumer does. Not from a completion. */
 void dp_consumer_serve(void *context);
 

@@ -1,6 +1,9 @@
 /*
  * How a consumer starts: it finds the log, asks each partition's leader for its start and end or
  * for the place of a time, and searches for the last N records if need be. Owns the sources.
+ *
+ * That search reads its windows as the caller would, so it waits for undecided transactions. A
+ * consumer that follows the log must not wait, and so searches only before their first records.
  */
 #include "consensus/base/assert.h"
 #include "dataplane/client/records/consumer.h"
@@ -41,6 +44,11 @@ static bool follows_growth(const struct dp_consumer_settings *settings)
 	return !settings->has_partitions && (settings->follows || settings->group[0] != '\0');
 }
 
+static uint64_t wanted_count(const struct dp_consumer_settings *settings)
+{
+	return settings->start == DP_START_LAST ? settings->start_value : 0;
+}
+
 /** Add a source that reads nothing yet. Returns NULL, with a reason, for an unknown partition. */
 static struct dp_source *add_source(struct quorate_consumer *consumer, uint32_t partition)
 {
@@ -67,7 +75,11 @@ static int create_sources(struct quorate_consumer *consumer)
 	consumer->sources = calloc(room, sizeof(*consumer->sources));
 	consumer->seeks = calloc(partitions, sizeof(*consumer->seeks));
 	consumer->merge.heads = calloc(room, sizeof(*consumer->merge.heads));
-	if (consumer->sources == NULL || consumer->seeks == NULL || consumer->merge.heads == NULL)
+	consumer->last.matches =
+		malloc((2 * qr_earlier(wanted_count(settings), DP_SEEK_MATCHES_MAX) + 1) *
+		       sizeof(*consumer->last.matches));
+	if (consumer->sources == NULL || consumer->seeks == NULL || consumer->merge.heads == NULL ||
+	    consumer->last.matches == NULL)
 		return dp_handle_lack_memory();
 	for (uint32_t p = 0; p < partitions; p++) {
 		if (!is_chosen(settings, p))
@@ -111,9 +123,11 @@ static bool starts_at_end(const struct dp_source *source)
 /** The time at which the source starts; 0: it needs no search. */
 static uint64_t start_time_ns(const struct dp_source *source)
 {
-	return starts_at_end(source) && !source->consumer->settings.uncommitted
-		       ? DP_TIME_END
-		       : source->at.since_ns;
+	const struct dp_consumer_settings *settings = &source->consumer->settings;
+	bool needs_end =
+		starts_at_end(source) || (wanted_count(settings) != 0 && settings->follows);
+
+	return needs_end && !settings->uncommitted ? DP_TIME_END : source->at.since_ns;
 }
 
 static void on_answer(void *context, const struct dp_answer *answer)
@@ -186,13 +200,13 @@ static void place(struct dp_source *source, const struct dp_seek *seek)
 			source->next = source->at.end;
 	} else {
 		if (settings->start == DP_START_LAST)
-			source->next = seek->high;
+			source->next = seek->first;
 		source->at.is_loose = true;
 	}
 	source->at.fetched = source->next;
 	source->at.until = settings->until;
 	if (settings->until == UINT64_MAX && !settings->follows)
-		source->at.until = starts_at_end(source) ? source->next : source->at.end;
+		source->at.until = starts_at_end(source) ? source->next : source->first_end;
 	if (source->next > source->at.end)
 		source->at.error = QUORATE_OUT_OF_RANGE;
 	dp_queue_skip_deleted(source->queue);
@@ -204,14 +218,95 @@ static void begin_seeking(struct quorate_consumer *consumer)
 	const struct dp_consumer_settings *settings = &consumer->settings;
 
 	for (uint32_t i = 0; i < consumer->source_count; i++) {
-		const struct dp_source *source = &consumer->sources[i];
-		uint64_t high = source->at.end < settings->until ? source->at.end : settings->until;
+		struct dp_source *source = &consumer->sources[i];
+		uint64_t end = start_time_ns(source) == DP_TIME_END ? source->next : source->at.end;
+		uint64_t high = qr_earlier(end, settings->until);
 
+		source->first_end = source->at.end;
 		consumer->seeks[i].low = source->at.start;
 		consumer->seeks[i].high = high > source->at.start ? high : source->at.start;
 	}
-	consumer->last.left = settings->start == DP_START_LAST ? settings->start_value : 0;
+	dp_seek_begin(consumer->seeks, consumer->source_count, &consumer->last,
+		      wanted_count(settings));
 	consumer->phase = DP_PHASE_SEEKING;
+}
+
+static void begin_reading(struct quorate_consumer *consumer)
+{
+	QR_ASSERT(dp_prefetcher_bytes(consumer->prefetcher) == 0); /* no probe or window is left */
+	dp_prefetcher_treat_until(consumer->prefetcher, consumer->settings.until == UINT64_MAX);
+	consumer->phase = DP_PHASE_READING;
+	for (uint32_t i = 0; i < consumer->source_count; i++)
+		place(&consumer->sources[i], &consumer->seeks[i]);
+}
+
+/* ---- the last N records ---- */
+
+/** True if the window needs no reading, because all records count and no older ones exist. */
+static bool takes_all(const struct quorate_consumer *consumer)
+{
+	for (uint32_t i = 0; i < consumer->source_count; i++) {
+		if (consumer->seeks[i].low < consumer->seeks[i].high)
+			return false;
+	}
+	return consumer->counts == NULL && consumer->last.window <= consumer->last.missing;
+}
+
+static void begin_window(struct quorate_consumer *consumer)
+{
+	if (consumer->last.window == 0 || takes_all(consumer)) {
+		for (uint32_t i = 0; i < consumer->source_count; i++)
+			consumer->seeks[i].first = consumer->seeks[i].high;
+		begin_reading(consumer);
+		return;
+	}
+	dp_prefetcher_treat_until(consumer->prefetcher, false);
+	consumer->phase = DP_PHASE_COUNTING;
+	consumer->due_ns = 0; /* the window may be empty */
+	for (uint32_t i = 0; i < consumer->source_count; i++) {
+		struct dp_source *source = &consumer->sources[i];
+
+		source->next = source->at.fetched = consumer->seeks[i].high;
+		source->at.until = consumer->seeks[i].window_end;
+		dp_source_review(source);
+	}
+}
+
+static void count_record(struct quorate_consumer *consumer, uint32_t index,
+			 const struct quorate_record *record)
+{
+	const struct dp_seek *seek = &consumer->seeks[index];
+
+	/* An opaque record counts in the window of its first kept offset. */
+	if ((record->offset < seek->high && seek->low < seek->high) ||
+	    (consumer->counts != NULL && !consumer->counts(consumer->counts_context, record)))
+		return;
+	dp_seek_count(consumer->seeks, &consumer->last,
+		      (struct dp_seek_match){record->append_time_ns,
+					     qr_later(record->offset, seek->high), index});
+}
+
+static void count_window(struct quorate_consumer *consumer)
+{
+	struct quorate_record record;
+	uint32_t index = 0;
+
+	while (dp_consumer_take_own(consumer, &record)) {
+		while (consumer->sources[index].partition != record.partition)
+			index = (index + 1) % consumer->source_count;
+		count_record(consumer, index, &record);
+		consumer->due_ns = 0; /* paused fetches have room again */
+	}
+	if (consumer->handle.error != QUORATE_OK || consumer->starved != 0 ||
+	    consumer->merge.count != 0 || consumer->current != NULL)
+		return;
+	for (uint32_t i = 0; i < consumer->source_count; i++) {
+		dp_source_empty(&consumer->sources[i]);
+		consumer->sources[i].at.skipped = consumer->sources[i].at.first_dropped_end = 0;
+	}
+	consumer->phase = DP_PHASE_SEEKING;
+	if (!dp_seek_widen(consumer->seeks, consumer->source_count, &consumer->last))
+		begin_reading(consumer);
 }
 
 void dp_sources_start(struct quorate_consumer *consumer)
@@ -235,13 +330,11 @@ void dp_sources_start(struct quorate_consumer *consumer)
 		if (consumer->answered == consumer->source_count)
 			begin_seeking(consumer);
 	}
+	if (consumer->phase == DP_PHASE_COUNTING)
+		count_window(consumer);
 	if (consumer->phase == DP_PHASE_SEEKING &&
-	    dp_seek_last(consumer->seeks, consumer->source_count, &consumer->last)) {
-		QR_ASSERT(dp_prefetcher_bytes(consumer->prefetcher) == 0); /* no probe is left */
-		consumer->phase = DP_PHASE_READING;
-		for (uint32_t i = 0; i < consumer->source_count; i++)
-			place(&consumer->sources[i], &consumer->seeks[i]);
-	}
+	    dp_seek_last(consumer->seeks, consumer->source_count, &consumer->last))
+		begin_window(consumer);
 	for (uint32_t i = 0; consumer->phase == DP_PHASE_SEEKING && i < consumer->source_count;
 	     i++) {
 		if (consumer->seeks[i].wants)

@@ -3,6 +3,8 @@
 #include "dataplane/client/records/seek.h"
 #include "tests/unit/unit.h"
 
+#include <string.h>
+
 #define PARTITIONS_MAX 9
 #define RECORDS_MAX 120
 #define SEEDS 3000
@@ -73,6 +75,77 @@ static void last_finds_the_newest_records_whatever_order_the_times_come_in(void 
 	}
 }
 
+/** True for about one record in `rarity`. */
+static bool is_wanted(uint32_t p, uint64_t offset, uint64_t rarity)
+{
+	return (offset * 7 + p + times[p][offset]) % rarity == 0;
+}
+
+static void count_window(struct dp_seek_last *last, uint64_t rarity)
+{
+	while (!dp_seek_last(seeks, count, last)) {
+		for (uint32_t p = 0; p < count; p++) {
+			if (seeks[p].wants)
+				dp_seek_learn(&seeks[p], times[p][seeks[p].probe]);
+		}
+	}
+	for (uint32_t p = 0; p < count; p++) {
+		for (uint64_t at = seeks[p].high; at < seeks[p].window_end; at++) {
+			if (is_wanted(p, at, rarity)) {
+				dp_seek_count(seeks, last,
+					      (struct dp_seek_match){times[p][at], at, p});
+			}
+		}
+	}
+}
+
+/** Take the newest record, until N wanted ones are taken. */
+static void last_wanted_slowly(uint64_t wanted, uint64_t rarity, uint64_t *ret_firsts)
+{
+	struct dp_seek whole[PARTITIONS_MAX];
+	uint64_t starts[PARTITIONS_MAX] = {0};
+
+	memcpy(whole, seeks, sizeof(whole));
+	last_slowly(0, ret_firsts);
+	for (unsigned step = 0; wanted != 0 && step < PARTITIONS_MAX * RECORDS_MAX; step++) {
+		last_slowly(1, starts);
+		for (uint32_t p = 0; p < count; p++) {
+			if (starts[p] != seeks[p].high && is_wanted(p, starts[p], rarity)) {
+				ret_firsts[p] = starts[p];
+				wanted--;
+			}
+			seeks[p].high = starts[p];
+		}
+	}
+	memcpy(seeks, whole, sizeof(whole));
+}
+
+static void windows_find_the_newest_wanted_records_in_few_rounds(void **state)
+{
+	static struct dp_seek_match matches[2 * DP_SEEK_MATCHES_MAX];
+
+	(void)state;
+	for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+		struct dp_seek_last last = {.matches = matches};
+		uint64_t firsts[PARTITIONS_MAX] = {0};
+		uint64_t rarity = 1 + seed % 7 * (seed % 11);
+		unsigned rounds = 0;
+		uint64_t wanted;
+
+		make_log(seed);
+		wanted = seed % 50 == 0 ? UINT64_MAX : qr_prng_below(&prng, seed % 2 ? 12 : 400);
+		last_wanted_slowly(wanted, rarity, firsts);
+		dp_seek_begin(seeks, count, &last, wanted);
+		do {
+			count_window(&last, rarity);
+			rounds++;
+		} while (dp_seek_widen(seeks, count, &last));
+		assert_in_range(rounds, 1, 6);
+		for (uint32_t p = 0; p < count; p++)
+			assert_int_equal(seeks[p].first, firsts[p]);
+	}
+}
+
 /** Partition p has a record at every (p + 1)th tick up to now. @return how many times it needed. */
 static unsigned probes_for(uint32_t partitions, uint64_t wanted)
 {
@@ -109,6 +182,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(last_finds_the_newest_records_whatever_order_the_times_come_in),
+		cmocka_unit_test(windows_find_the_newest_wanted_records_in_few_rounds),
 		cmocka_unit_test(last_needs_few_times_for_many_records),
 	};
 

@@ -35,6 +35,7 @@
 #define PAGE_BYTES ((size_t)1 << 20)
 #define BURST_BYTES ((size_t)64 << 10) /* of a stream, between two checks of the caller's rights */
 #define SEARCH_NS (2 * QR_SECOND)      /* then a page ends, though its filter has found little */
+#define LAST_NS (20 * QR_SECOND)       /* to find the last N records, before the first page */
 #define WAIT_MAX_S 300
 #define CONTAINS_MAX_BYTES 256
 #define SLICE_MS 250
@@ -117,12 +118,11 @@ static bool has_more(const struct reading *reading)
 
 /* ---- consumers ---- */
 
-/* Replace the consumer, unless the new one fails. @param start  "from", "last" or "since_ns". */
-static int open_consumer(struct reading *reading, const char *position, const char *start,
-			 const char *value)
+/* @param start  "from", "last" or "since_ns". */
+static int create_consumer(const struct reading *reading, const char *position, const char *start,
+			   const char *value, struct quorate_consumer **ret_consumer)
 {
 	char *offsets = ctl_heap_print("%s", position);
-	struct quorate_consumer *consumer = NULL;
 	char log_id[24];
 	int error;
 
@@ -138,10 +138,20 @@ static int open_consumer(struct reading *reading, const char *position, const ch
 			     "buffer_bytes", "2097152", reading->is_following ? "follow" : "order",
 			     reading->is_following ? "yes" : "time", "log_id", log_id, "offsets",
 			     value == offsets ? "" : offsets, start, value),
-		&consumer);
+		ret_consumer);
 	free(offsets);
 	if (error == QUORATE_OK)
-		dp_admin_allow_large(consumer, reading->has_turn);
+		dp_admin_allow_large(*ret_consumer, reading->has_turn);
+	return error;
+}
+
+/* Replace the consumer, unless the new one fails. */
+static int open_consumer(struct reading *reading, const char *position, const char *start,
+			 const char *value)
+{
+	struct quorate_consumer *consumer = NULL;
+	int error = create_consumer(reading, position, start, value, &consumer);
+
 	while (error == QUORATE_OK &&
 	       (error = quorate_consumer_ready(consumer, -1)) == QUORATE_INTERRUPTED)
 		error = QUORATE_OK;
@@ -642,6 +652,49 @@ static bool take_query(const struct ctl_http_call *call, struct reading *reading
 	return true;
 }
 
+static bool is_counted(const void *reading, const struct quorate_record *record)
+{
+	return (record->flags & QUORATE_RECORD_OPAQUE) != 0 || is_wanted(reading, record);
+}
+
+static int begin_search(struct reading *reading, const char *last)
+{
+	struct quorate_consumer *consumer = NULL;
+	int error = create_consumer(reading, "", "last", last, &consumer);
+
+	if (error != QUORATE_OK)
+		return error;
+	if (reading->key != NULL || reading->contains[0] != '\0')
+		dp_admin_count_only(consumer, is_counted, reading);
+	quorate_consumer_close(reading->consumer);
+	reading->consumer = consumer;
+	return QUORATE_AGAIN;
+}
+
+/* Start at the last N wanted records. Errors: those of a consumer; AGAIN: the time is over. */
+static int find_last(const struct ctl_http_call *call, struct reading *reading, const char *last)
+{
+	qr_ns until = ctl_clock_now() + LAST_NS;
+	int error = begin_search(reading, last);
+
+	while (error == QUORATE_AGAIN && ctl_clock_now() < until &&
+	       !ctl_http_is_ending(call->request)) {
+		error = quorate_consumer_ready(reading->consumer, SLICE_MS);
+		if (error == QUORATE_INTERRUPTED) {
+			error = QUORATE_AGAIN;
+			if (!reading->has_turn && dp_admin_needs_large(reading->consumer))
+				(void)begin_turn(reading, until);
+		} else if (error == QUORATE_AGAIN && !reading->is_following &&
+			   dp_admin_is_held_back(reading->consumer)) {
+			reading->is_following = true;
+			error = begin_search(reading, last);
+		}
+	}
+	if (reading->has_turn)
+		end_turn(reading);
+	return error;
+}
+
 static bool start(const struct ctl_http_call *call, struct reading *reading)
 {
 	const char *resume = ctl_http_header(call->request, "Last-Event-ID");
@@ -668,8 +721,8 @@ static bool start(const struct ctl_http_call *call, struct reading *reading)
 	if (from != NULL) {
 		error = open_consumer(reading, from, "from", "");
 	} else {
-		error = open_consumer(reading, "", last != NULL ? "last" : "since_ns",
-				      last != NULL ? last : since);
+		error = last != NULL ? find_last(call, reading, last)
+				     : open_consumer(reading, "", "since_ns", since);
 	}
 	/* Finding the end is progress, even if an undecided transaction begins there. */
 	is_from_end = from != NULL && strcmp(from, "end") == 0;
@@ -681,7 +734,11 @@ static bool start(const struct ctl_http_call *call, struct reading *reading)
 					      ctl_gate_allows(call, CTL_RULE_CONSUME, group));
 	}
 	if (error != QUORATE_OK) {
-		ctl_records_refuse(call, error, dp_admin_cause(), quorate_reason());
+		ctl_records_refuse(call, error, dp_admin_cause(),
+				   error == QUORATE_AGAIN
+					   ? "the search for the last records took too long: add "
+					     "'partition', or read pages from 'since'"
+					   : quorate_reason());
 		return false;
 	}
 	if (from != NULL && strchr(from, ':') == NULL && strtoull(from, NULL, 10) != 0 &&
