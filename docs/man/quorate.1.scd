@@ -146,6 +146,7 @@ Many commands have these options:
 	- *-H*, *--header*=_NAME=VALUE_: add this header to every record; can be repeated
 	- *-i*, *--input*=_lines|json_: the format of the input; default lines
 	- *--key-field*=_NAME_: each line is a JSON object, and this member is its key
+	- *--key-optional*: store a line that lacks the member of --key-field without a key
 	- *-k*, *--key*=_KEY_: give every record this key
 	- *-K*, *--key-separator*=_TEXT_: each line is a key, this text, and a value; '\\t' is a tab
 	- *--lift-fence*: lift the partition's fence, so that all may write again
@@ -760,8 +761,8 @@ See _records.md_, _conditions.md_, _elections.md_ and _groups.md_ in _develop_, 
 	It prints a note if values keep the mark of UTF-8, or the CR of CR LF. *-K*, *--key-field* and *-i json* skip that mark and blank lines.
 	An empty input still needs a quorum and the right to append, in the named partition or in all, so *append* _LOG_ *</dev/null* is a probe.
 	- *-K* splits at the first _TEXT_, and stops at a line without it. _TEXT_ has up to 16 bytes, and may hold \\t, \\n, \\r, \\0, \\\\ and \\xHH. Quotes and CR are ordinary bytes.
-	- *--key-field* stores the line unchanged. The key is a string, or the digits of a signed 64-bit integer; a missing member or null gives none. _a.b_ is the member of that name, or else _b_ in _a_.
-	- *-i json* accepts CR LF, ignores _partition_, _offset_ and _append\_time_, and refuses unknown members. *--key* and *--timestamp* apply to objects without their own, and *--header* precedes an object's headers.
+	- *--key-field* stores the line unchanged. The key is a string, or the digits of a signed 64-bit integer; null gives none. It stops at a line without the member, unless you add *--key-optional*, and at a key with a lone surrogate. _a.b_ is the member of that name, or else _b_ in _a_.
+	- *-i json* accepts CR LF, ignores _partition_, _offset_ and _append\_time_, and refuses unknown members and lone surrogates. *--key* and *--timestamp* apply to objects without their own, and *--header* precedes an object's headers.
 	- *--expect-offset* takes up to 65536 lines, with the size of one record. A conflict names the end (_end_ in JSON), even for an empty input.
 	- *--fence* (_epoch_ in JSON) and *--lift-fence* act before the first line.
 	- *--retry* defaults to *--timeout* if that is given, and covers the start too. *forever* is 49 days. Retries store no line twice. Reading pauses at 65536 unacknowledged records, the largest *--window*, or about 32 MiB.

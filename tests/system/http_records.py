@@ -96,7 +96,7 @@ def curl(site):
 def bodies(site):
     """Each type of body gives its records, with keys, headers and timestamps, and a copy keeps all of them."""
     log, as_json = Log(site, "bodies"), {"Content-Type": "application/json; charset=utf-8"}
-    log.add(b'[{"user": {"id": 7}, "n": 1.50}, {"n": "a,]"}]', as_json, key_field="user.id")
+    log.add(b'[{"user": {"id": 7}, "n": 1.50}, {"n": "a,]"}]', as_json, key_field="user.id", key_optional=1)
     log.add(b'{"u": "ada"}\n\n{"u": "bob"}\n', NDJSON, key_field="u", header=["a=b=c", "a="])
     log.add(b"\xff\n\0", BINARY, key="", timestamp="@1.5")
     log.add(b"", BINARY)
@@ -111,7 +111,7 @@ def bodies(site):
     log.add(log.get({"Accept": "application/x-ndjson"}).body, NDJSON, envelope=1)
     equal([{name: value for name, value in record.items() if name not in ("partition", "offset", "append_time")}
            for record in log.get().json["records"]], wanted * 2, "the records and their copies")
-    check("got no key" in log.post(b"{}", NDJSON, key_field="u").json["note"], "no note of a missing key")
+    equal([log.post(body, NDJSON, key_field="u").status for body in (b'{"u": 1}\n{"U": 2}', b'{"u": null}')], [400, 200], "without a key")
 
 
 def encodings(site):
@@ -131,13 +131,15 @@ def encodings(site):
 
 
 def shippers(site):
-    """Concatenated JSON, lone surrogates and +json types are stored as they came; Accept's weights count."""
-    log, cut = Log(site, "shippers"), r'{"k":"\udce9\ud83d\ude00","m":"cut \ud83d"}'
+    """Concatenated JSON, +json types and lone surrogates in values are stored as they came; Accept's weights count."""
+    log, cut = Log(site, "shippers"), r'{"k":"\ud83d\ude00","m":"cut \ud83d"}'
     log.add(b'\xef\xbb\xbf{"a":"}{"}{}' + cut.encode(), {"Content-Type": "application/cloudevents+json"})
     log.add(cut.encode(), NDJSON, key_field="k")
-    log.add(rb'{"data":"\ud83d"}', NDJSON, envelope=1)
-    equal(log.values(), ['{"a":"}{"}', "{}", cut, cut, "\ufffd"], "the values")
-    equal(log.values(key="\ufffd\U0001f600"), [cut], "the key")
+    for query in ({"envelope": 1}, {"key_field": "data"}):
+        answer = log.post(rb'{"data":"\ud83d"}', NDJSON, **query)
+        check(answer.status == 400 and b"lone surrogate" in answer.body, repr(answer))
+    equal(log.values(), ['{"a":"}{"}', "{}", cut, cut], "the values")
+    equal(log.values(key="\U0001f600"), [cut], "the key")
     for accept, kind in [("text/event-stream;q=0, application/json", "application/json"), ("application/json;q=0", "text/plain"),
                          ("application/x-ndjson, text/plain", "application/x-ndjson")]:
         equal(log.get({"Accept": accept}).headers["Content-Type"].split(";")[0], kind, accept)

@@ -288,12 +288,15 @@ def key_field(nodes):
   lines = {'{"a": {"b": "gr\\u00f6\\u00dfer"} , "z": 1.10}': "größer", '{"a.b": -9007199254740993, "a": {"b": 1}}\r': "-9007199254740993", '{"a": 5}': None,
            '{"a": {"b": null}}': None, '{"a": {"b": 7}, "id": 18446744073709551615}': "7", '{"a.b": ""}': ""}
   begin = ends(nodes, "demo")
-  refused(nodes, OK, "got no key", "append", "demo", "--key-field", "a.b", data="\n\n".join(lines).encode("utf-8-sig"))
+  nodes.quorate("append", "demo", "--key-field", "a.b", "--key-optional", input="\n\n".join(lines).encode("utf-8-sig"))
   equal({one["data"]: one.get("key") for one in objects(nodes, "demo", *begin)}, lines, "the records")
   for data, words in ((b'{"k": 1.5}', "neither a string"), (b'{"k": [1]}', "neither a string"), (b'{"k": 18446744073709551615}', "neither a string"),
+                      (b'{"K": 1}', 'line 1 has no member "k"'), (rb'{"k": "\ud83d"}', "lone surrogate"),
                       (b"[1]", "is an array"), (b"text", "is not JSON"), ('{"k": 1}'.encode("utf-16"), "is UTF-16"),
                       *((b'{"k": 1, "v": %s}' % word, "no NaN or Infinity") for word in (b"NaN", b"Infinity", b"-Infinity"))):
     refused(nodes, FAILED, words, "append", "demo", "--key-field", "k", data=data)
+  refused(nodes, FAILED, "lone surrogate", "append", "demo", "-i", "json", data=rb'{"data": "\udce9"}')
+  refused(nodes, USAGE, "applies to --key-field", "append", "demo", "--key-optional")
   refused(nodes, USAGE, "--key-field sets the key", "append", "demo", "--key-field", "k", "--key", "x")
 
 

@@ -35,7 +35,7 @@ static const char doc[] =
 	"  quorate append events /var/log/syslog\n"
 	"  echo paid | quorate append orders --key ada --header source=shop\n"
 	"  printf 'ada:paid\\nbob:open\\n' | quorate append orders --key-separator :\n"
-	"  journalctl -f -o json | quorate append logs --key-field _SYSTEMD_UNIT --retry forever\n"
+	"  journalctl -f -o json | quorate append logs --key-field _HOSTNAME --retry forever\n"
 	"  quorate read orders -o json | quorate append copy --input json\n"
 	"  echo paid | quorate append orders/0 --expect-offset 42\n"
 	"  quorate append backup --raw <dump.bin";
@@ -108,6 +108,8 @@ static void check(void *context, const struct argp_state *state)
 		ctl_usage_refuse(state, "--key-field sets the key: leave out --key, "
 					"--key-separator and --input json");
 	}
+	if (choices->is_key_optional && choices->key_field == NULL)
+		ctl_usage_refuse(state, "--key-optional applies to --key-field: add that option");
 	if (memchr(separator->bytes, arguments->own->null ? '\0' : '\n', separator->size_bytes) !=
 	    NULL)
 		ctl_usage_refuse(state, "the key separator would end the record: give another one");
@@ -133,6 +135,8 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT_OWN(appending.separator), read_separator},
 	{"key-field", 0, "NAME", "each line is a JSON object, and this member is its key",
 	 CTL_AT_OWN(appending.key_field), NULL},
+	{"key-optional", 0, NULL, "store a line that lacks the member of --key-field without a key",
+	 CTL_AT_OWN(appending.is_key_optional), NULL},
 	{"header", 'H' | QR_OPTION_COLLECTS, "NAME=VALUE",
 	 "add this header to every record; can be repeated", CTL_AT_OWN(appending), read_header},
 	{"timestamp", 0, "TIME", "give every record this timestamp: now, RFC 3339 or @SECONDS",

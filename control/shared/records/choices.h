@@ -31,6 +31,7 @@ struct ctl_append_choices {
 	struct ctl_separator separator;
 	const char *key;
 	const char *key_field; /* the member of each line of JSON that is its key; NULL: none */
+	bool is_key_optional;  /* a line may lack that member */
 	qr_ns timestamp;       /* 0: none */
 	struct quorate_header *headers; /* to free */
 	size_t header_count;

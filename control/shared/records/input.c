@@ -23,6 +23,7 @@
 #define JSON_FRAME_BYTES (64u << 10) /* the members' names */
 #define EXACT_MAX 0x1p53	     /* a double holds every integer below this */
 #define RECORD_HAS "a record has \"data\", \"key\", \"headers\" and \"timestamp\"; "
+#define LONE_SURROGATE "a lone surrogate (\\ud800 to \\udfff), which UTF-8 cannot hold: "
 #define AS_IT_IS "to store each line as it is, leave out "
 
 static bool refuse(struct ctl_input *input, const char *format, ...)
@@ -184,6 +185,7 @@ static bool load_object(struct ctl_input *input, struct qr_span line, size_t fla
 	uint8_t *copy = ctl_json_replace_surrogates(&text);
 	json_error_t error;
 
+	input->has_surrogate = copy != NULL;
 	json_decref(input->object);
 	flags |= JSON_ALLOW_NUL;
 	input->object =
@@ -225,8 +227,17 @@ static bool parse_key_field(struct ctl_input *input, struct qr_span line)
 	record->value_bytes = line.size_bytes;
 	record->key = json_string_value(key);
 	record->key_bytes = json_string_length(key);
-	if (!is_set(key))
-		input->note = "lines without the member of --key-field got no key";
+	if (key == NULL && !input->choices->is_key_optional) {
+		return refuse(input,
+			      "has no member \"%.40s\" for its key: check the name, or add %s to "
+			      "store such records without a key",
+			      input->choices->key_field,
+			      input->is_http ? "'key_optional'" : "--key-optional");
+	}
+	/* The value keeps its escapes, but different keys must not become the same one. */
+	if (input->has_surrogate && record->key != NULL &&
+	    memmem(record->key, record->key_bytes, "\uFFFD", strlen("\uFFFD")) != NULL)
+		return refuse(input, "has a key with " LONE_SURROGATE "remove it");
 	if (!is_set(key) || json_is_string(key))
 		return true;
 	if (!json_is_integer(key) && !(json_is_real(key) && number > -EXACT_MAX &&
@@ -317,6 +328,10 @@ static bool parse_json(struct ctl_input *input, struct qr_span line)
 
 	if (!load_object(input, line, JSON_REJECT_DUPLICATES))
 		return false;
+	if (input->has_surrogate) {
+		return refuse(input,
+			      "has " LONE_SURROGATE "remove it, or write the bytes as base64");
+	}
 	if (input->decoded_max_bytes < line.size_bytes) {
 		input->decoded_max_bytes = line.size_bytes;
 		input->decoded = ctl_heap_resize(input->decoded, line.size_bytes, 1);

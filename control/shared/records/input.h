@@ -24,6 +24,7 @@ struct ctl_input {
 	const char *note;	      /* a doubt about the input; or NULL */
 	bool is_raw;		      /* the input is bytes, and has no encoding */
 	bool is_http;		      /* advice names the parameters of a request, not options */
+	bool has_surrogate;	      /* `object` has U+FFFD in place of a lone surrogate */
 	bool has_begun;
 	bool is_plain; /* it has begun, and each line is a value */
 	json_t *object;

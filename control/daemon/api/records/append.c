@@ -98,6 +98,7 @@ static bool take_keys(const struct ctl_http_call *call, struct ctl_body *body)
 
 	choices->key = ctl_http_query(call->request, "key");
 	choices->key_field = ctl_http_query(call->request, "key_field");
+	choices->is_key_optional = ctl_http_flag(call->request, "key_optional");
 	choices->is_json = ctl_http_flag(call->request, "envelope");
 	if (problem != NULL)
 		return ctl_records_refuse_argument(call, "'key_separator' %s", problem);
@@ -107,6 +108,10 @@ static bool take_keys(const struct ctl_http_call *call, struct ctl_body *body)
 		return ctl_records_refuse_argument(
 			call, "the query sets the key in two ways: give only one of key, "
 			      "key_field, key_separator and envelope");
+	}
+	if (choices->is_key_optional && choices->key_field == NULL) {
+		return ctl_records_refuse_argument(call,
+						   "'key_optional' needs 'key_field': add it");
 	}
 	if (separator != NULL && body->type != CTL_BODY_LINES) {
 		return ctl_records_refuse_argument(

@@ -265,8 +265,6 @@ enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 		(void)snprintf(body->problem, sizeof(body->problem), "%s", problem);
 		error = QR_MALFORMED;
 	}
-	if (body->choices.key_field != NULL && input.note != NULL)
-		body->note = "records without the member of 'key_field' got no key";
 	ctl_input_fini(&input);
 	free(lines);
 	return error;

@@ -21,7 +21,7 @@ static const struct ctl_resource page_resource = {.name = "RecordPage"};
 
 /* clang-format off */
 static const struct ctl_http_route routes[] = {
-	{ACTION(POST, "/v1/logs/{log}/records", NULL, "key key_field key_separator envelope? header* timestamp partition expect_offset", "appendRecords", "Append records"),
+	{ACTION(POST, "/v1/logs/{log}/records", NULL, "key key_field key_optional? key_separator envelope? header* timestamp partition expect_offset", "appendRecords", "Append records"),
 	 ctl_records_append, CTL_RULE_LOG_APPEND, TEXT("records",
 	      ANSWERS(OBJECT(200, "All records are durable on a quorum", ctl_records_appended)),
 	      .about = "Each line of text or NDJSON is a record, and so is each element of a JSON array. A body of application/octet-stream is one record. A form, which is curl's default type, counts as text.",
