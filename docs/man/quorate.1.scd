@@ -79,7 +79,8 @@ If an option takes one value and is given two, the command warns, and uses the l
 
 *-o*, *--output*=*table*|*json*|*csv*
 	The output format. Default *table*. *read* and the commands that list can print CSV. Its first line names the columns, figures are exact, a list of nodes is one
-	field with spaces, and an unknown value is empty. Text that a spreadsheet would evaluate, such as _=1+1_, gets a leading apostrophe.
+	field with spaces, and an unknown value is empty. Text that a spreadsheet would evaluate, such as _=1+1_, gets a leading apostrophe, and so does text that begins with one.
+	To get the exact value, remove one leading apostrophe. A number such as _-70_ stays as it is.
 
 *--timeout*=_TIME_
 	How long to wait for an answer, in seconds (_2.5_) or with a unit (_500ms_, _2m_). The default is 1 second for *status*, *log* and *member list*, and

@@ -1,7 +1,7 @@
 /*
  * Printing lists. A CSV field is quoted where RFC 4180 asks for it; lines end with a newline alone,
- * as the tools of this system expect. Text that a spreadsheet would compute has an apostrophe in
- * front of it.
+ * as the tools of this system expect. Text that a spreadsheet would compute gets an apostrophe in
+ * front of it. So does text that begins with one, so that a program can remove the mark again.
  */
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/heap.h"
@@ -350,6 +350,25 @@ void ctl_rows_print_table(const struct ctl_row_column *columns, const json_t *ro
 
 /* ---- CSV ---- */
 
+static const char *skip_sign(const char *text)
+{
+	return text + (*text == '-' || *text == '+');
+}
+
+/* True for a decimal number such as -70, +.5 or -1.5e-3. */
+static bool is_number(const char *text)
+{
+	static const char digits[] = "0123456789";
+	const char *at = skip_sign(text);
+	size_t whole = strspn(at, digits);
+	size_t fraction = at[whole] == '.' ? strspn(at + whole + 1, digits) : 0;
+
+	at += whole + (at[whole] == '.') + fraction;
+	if ((*at == 'e' || *at == 'E') && strspn(skip_sign(at + 1), digits) != 0)
+		at = skip_sign(at + 1) + strspn(skip_sign(at + 1), digits);
+	return whole + fraction != 0 && *at == '\0';
+}
+
 /*
  * Whether a spreadsheet would take text for a formula, which can reach other files and machines.
  * The wide forms count where they are what a keyboard types.
@@ -361,7 +380,7 @@ static bool is_formula(const char *text)
 
 	for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
 		if (strncmp(text, signs[i], strlen(signs[i])) == 0)
-			return true;
+			return !is_number(text);
 	}
 	return false;
 }
@@ -371,7 +390,7 @@ static bool is_formula(const char *text)
 static void print_field(FILE *stream, const char *text)
 {
 	char *shown = ctl_plain_for(stream, text);
-	const char *mark = is_formula(text) ? "'" : "";
+	const char *mark = is_formula(text) || text[0] == '\'' ? "'" : "";
 
 	if (strpbrk(shown, ",;\"\t\r\n") == NULL) {
 		fprintf(stream, "%s%s", mark, shown);

@@ -95,6 +95,27 @@ static void text_is_no_formula_in_a_spreadsheet(void **state)
 	       "a=1,,,,\n");
 }
 
+static void numbers_stay_numbers_and_the_mark_is_reversible(void **state)
+{
+	static const char *const fields[][2] = {
+		{"-70", "-70"},	 {"+.5", "+.5"},    {"-1.5E-3", "-1.5E-3"},  {"-", "'-"},
+		{"-.", "'-."},	 {"-1+1", "'-1+1"}, {"-1e", "'-1e"},	     {"-e1", "'-e1"},
+		{"--1", "'--1"}, {"-inf", "'-inf"}, {"-1e1+A1", "'-1e1+A1"}, {"=1", "'=1"},
+		{"'=1", "''=1"}, {"it's", "it's"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+		char rows[64];
+		char wanted[64];
+
+		(void)snprintf(rows, sizeof(rows), "[{\"name\": \"%s\"}]", fields[i][0]);
+		(void)snprintf(wanted, sizeof(wanted), "name,nodes,bytes,leader,drains\n%s,,,,\n",
+			       fields[i][1]);
+		expect(as_csv, rows, wanted);
+	}
+}
+
 /* A daemon that is not ours, or a proxy before it, may answer anything. */
 static void rows_of_strangers_do_no_harm(void **state)
 {
@@ -237,6 +258,7 @@ int main(void)
 		cmocka_unit_test(what_is_not_known_is_told_from_what_is_not_there),
 		cmocka_unit_test(commas_quotes_and_lines_survive_csv),
 		cmocka_unit_test(text_is_no_formula_in_a_spreadsheet),
+		cmocka_unit_test(numbers_stay_numbers_and_the_mark_is_reversible),
 		cmocka_unit_test(rows_of_strangers_do_no_harm),
 		cmocka_unit_test(numbers_stand_to_the_right_and_accents_count_as_one),
 		cmocka_unit_test(the_most_optional_column_goes_first),
