@@ -62,6 +62,15 @@ def other_daemons(site):
     expect(site, "demo", b"both")
 
 
+def dated_keys(site):
+    """A UUID of version 7 works as any other key while the partition has dropped none, whatever its date is."""
+    log = Log(site, "dated")
+    stamps = [f"{milliseconds:012x}" for milliseconds in (0, 1000, time.time_ns() // 10**6, 2**48 - 1)]
+    for key in (f"{stamp[:8]}-{stamp[8:]}-7000-8000-000000000000" for stamp in stamps):
+        equal([is_replay(post(site, node, log.path, key, key.encode())) for node in (1, 2)], [False, True], key)
+    equal(len(log.values()), len(stamps), "the records")
+
+
 def largest_records(site):
     """A request with records of the largest size stores nothing if it fails halfway."""
     log = Log(site, "largest", 2)
@@ -195,5 +204,5 @@ def few_transactors(site):
 
 
 if __name__ == "__main__":
-    tap.run([other_daemons, largest_records, concurrent_copies, killed_daemon, fenced_home, few_transactors, later_fence,
+    tap.run([other_daemons, dated_keys, largest_records, concurrent_copies, killed_daemon, fenced_home, few_transactors, later_fence,
              compacted_and_restored, offline_partition], callers.site)

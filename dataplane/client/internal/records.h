@@ -49,6 +49,7 @@ void dp_transactor_set_nodes_max(struct quorate_transactor *transactor, uint32_t
 struct dp_idempotency_key {
 	uint64_t hash;
 	uint64_t fingerprint; /* of the request */
+	uint64_t created_s;   /* since 1970; 0: the key has no date */
 	/* NULL, or a function that learns ranges of consecutive offsets. They may still abort. */
 	void (*on_stored)(void *context, uint32_t partition, uint64_t offset, uint32_t count);
 	void *context;
@@ -59,6 +60,8 @@ enum dp_key_verdict {
 	DP_KEY_UNDECIDED,
 	DP_KEY_REPEATED,
 	DP_KEY_TAKEN,
+	DP_KEY_NO_ROOM,
+	DP_KEY_TOO_OLD,
 	DP_KEY_UNSUPPORTED, /* a node is too old, or the log takes no transactions */
 };
 

@@ -66,6 +66,7 @@ int dp_transaction_set_key(struct quorate_transactor *transactor,
 	QR_ASSERT(machine->phase == DP_TRANSACTOR_OPEN && machine->count == 0);
 	transactor->key = key;
 	machine->key = wire_key_claim(key->hash, key->fingerprint);
+	machine->key.from = key->created_s;
 	machine->config.on_stored = key->on_stored != NULL ? on_stored : NULL;
 	return enlist_home(&(struct search){transactor, log, NULL}, key->hash, first);
 }
@@ -101,6 +102,10 @@ enum dp_key_verdict dp_transaction_key_verdict(const struct quorate_transactor *
 		return DP_KEY_REPEATED;
 	if (refusal == WIRE_KEY_TAKEN)
 		return DP_KEY_TAKEN;
+	if (refusal == WIRE_KEY_NO_ROOM)
+		return DP_KEY_NO_ROOM;
+	if (refusal == WIRE_KEY_TOO_OLD)
+		return DP_KEY_TOO_OLD;
 	/* FENCED comes from a leader that is too old, CONFIG from a log without transactions. */
 	if (refusal == QR_FENCED || refusal == QR_CONFIG || machine->error == QR_UNSUPPORTED)
 		return DP_KEY_UNSUPPORTED;

@@ -273,55 +273,87 @@ static void format_3_saves_no_more_outcomes_than_it_did(void **state)
 	assert_int_equal(count_after(0, 0), DP_OUTCOMES_SMALL);
 }
 
-static enum qr_error vote_on(uint64_t hash)
+/** Key number `n` of a caller. A dated caller creates 100 keys a second, from `time_ns` on. */
+static struct wire_claim key_of(uint64_t n, uint64_t caller)
 {
-	const struct wire_claim key = wire_key_claim(hash, hash);
+	struct wire_claim key = wire_key_claim(n << 16 | caller, wire_key_fingerprint(n, caller));
+
+	key.from = caller >= WIRE_KEY_DATED ? time_ns / QR_SECOND + n / 100 : 0;
+	return key;
+}
+
+static enum qr_error vote_on(uint64_t n, uint64_t caller)
+{
+	const struct wire_claim key = key_of(n, caller);
 
 	return dp_idempotency_check(&partition->transactions, &key);
 }
 
-static void idempotency_keys_evict_only_each_other(void **state)
+/** The leader's clock stands still, so the dated callers' clocks are ahead of it. */
+static void store_key(uint64_t n, uint64_t caller)
 {
-	struct dp_transaction part = {.is_committed = true, .time_ns = time_ns};
-	const uint64_t kept = KEPT - 1024 + (CROWD - KEPT) % 1024; /* keys leave 1,024 at a time */
+	const struct dp_transaction part = {
+		.is_committed = true, .time_ns = time_ns, .holder = key_of(n, caller)};
+
+	dp_idempotency_remember(&partition->transactions, &part);
+}
+
+/** Store new keys until the partition refuses one. Returns how many it took. */
+static uint64_t fill_keys(uint64_t caller, uint64_t most)
+{
+	uint64_t n = 0;
+
+	while (n < most && vote_on(n + 1, caller) == QR_OK)
+		store_key(++n, caller);
+	return n;
+}
+
+static void undated_keys_stay_for_a_day_or_are_refused(void **state)
+{
+	const uint64_t share = 50176;
 
 	(void)state;
 	run_transaction(1);
-	for (uint64_t hash = 1; hash <= CROWD; hash++) {
-		part.holder = wire_key_claim(hash, hash);
-		dp_idempotency_remember(&partition->transactions, &part);
-	}
+	assert_int_equal(fill_keys(1, CROWD), share);
+	assert_int_equal(vote_on(share + 1, 1), WIRE_KEY_NO_ROOM);
+	assert_int_equal(fill_keys(2, 10), 10);
+	assert_int_equal(fill_keys(WIRE_KEY_DATED, CROWD), CROWD);
 	restart(0);
 	(void)count_after(DAY - DAY / 24, 0);
-	for (uint64_t hash = 1; hash <= CROWD; hash++)
-		assert_int_equal(vote_on(hash), hash > CROWD - kept ? WIRE_KEY_REPEATED : QR_OK);
-	(void)count_after(DAY, 0);
+	for (uint64_t n = 1; n <= share; n++)
+		assert_int_equal(vote_on(n, 1), WIRE_KEY_REPEATED);
+	(void)count_after(DAY + DAY / 24, 0);
 	assert_int_equal(partition->transactions.keys.rows.count, DP_OUTCOMES_SMALL);
+	assert_int_equal(vote_on(share + 1, 1), QR_OK);
 	assert_true(has_memo(1));
 }
 
-/* Callers 1 and 2 stay within their shares, and callers 3 and 4 then share the rest. */
-static void a_busy_caller_evicts_only_its_own_keys(void **state)
+static void a_dropped_key_never_passes_as_new(void **state)
 {
-	struct dp_transaction part = {.is_committed = true, .time_ns = time_ns};
-	const uint64_t quiet = 10000;
-	const uint64_t last = (uint64_t)2 * CROWD;
+	const uint64_t quiet = WIRE_KEY_DATED;
+	const uint64_t busy = WIRE_KEY_CALLERS - 1;
+	const uint64_t kept = KEPT - 10000 - 1025; /* keys leave 1,024 at a time */
 
 	(void)state;
 	run_transaction(1);
-	for (uint64_t hash = 1; hash <= last; hash++) {
-		uint64_t caller = hash > quiet ? 3 + hash % 2 : 1u + (hash > 1);
+	assert_int_equal(fill_keys(quiet, 10000), 10000);
+	assert_int_equal(fill_keys(busy, CROWD), CROWD);
+	restart(0);
+	for (uint64_t n = 1; n <= CROWD; n++) {
+		assert_int_equal(vote_on(n, quiet), n <= 10000 ? WIRE_KEY_REPEATED : QR_OK);
+		assert_true(vote_on(n, busy) == WIRE_KEY_REPEATED ||
+			    (vote_on(n, busy) == WIRE_KEY_TOO_OLD && n <= CROWD - kept));
+	}
+	assert_int_equal(vote_on(1, busy), WIRE_KEY_TOO_OLD);
+}
 
-		part.holder = wire_key_claim(hash, wire_key_fingerprint(hash, caller));
-		dp_idempotency_remember(&partition->transactions, &part);
-		if (hash == CROWD)
-			restart(0);
-	}
-	for (uint64_t hash = 1; hash <= last; hash++) {
-		if (hash <= quiet || hash > last - ((uint64_t)KEPT - quiet - 1024))
-			assert_int_equal(vote_on(hash), WIRE_KEY_REPEATED);
-	}
-	assert_int_equal(vote_on(quiet + 1), QR_OK);
+static void dated_keys_get_room_in_a_table_that_an_earlier_release_filled(void **state)
+{
+	(void)state;
+	for (uint64_t n = 1; n <= CROWD; n++)
+		store_key(n, 1);
+	assert_int_equal(fill_keys(WIRE_KEY_DATED, 10000), 10000);
+	assert_int_equal(vote_on(9000, WIRE_KEY_DATED), WIRE_KEY_REPEATED);
 }
 
 static void a_snapshot_may_end_before_the_idempotency_keys(void **state)
@@ -523,8 +555,9 @@ int main(void)
 		CASE(an_id_in_use_outlasts_a_hundred_thousand_others),
 		CASE(ids_expire_after_a_week_but_not_by_a_step),
 		CASE(format_3_saves_no_more_outcomes_than_it_did),
-		CASE(idempotency_keys_evict_only_each_other),
-		CASE(a_busy_caller_evicts_only_its_own_keys),
+		CASE(undated_keys_stay_for_a_day_or_are_refused),
+		CASE(a_dropped_key_never_passes_as_new),
+		CASE(dated_keys_get_room_in_a_table_that_an_earlier_release_filled),
 		CASE(a_snapshot_may_end_before_the_idempotency_keys),
 		CASE(an_evicted_producer_repeats_no_batch),
 		CASE(a_replica_with_more_sessions_remembers_an_eviction),

@@ -12,12 +12,15 @@
 #include "control/daemon/http/relay.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/records/moment.h"
 #include "control/shared/token/secret.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LIFE_NS (3600 * QR_SECOND)
+#define AHEAD_MAX_S 10 /* A key with a later date counts as undated. */
 #define MEMORY_MAX ((size_t)64 << 20)
 #define OVERHEAD_BYTES 1024u /* of a receipt, besides its answer */
 
@@ -98,6 +101,19 @@ bool ctl_receipts_answer(struct ctl_http_answer *answer, enum dp_key_verdict ver
 		ctl_http_problem(answer, 503, "undecided", "try again with the same key",
 				 "the first request with this Idempotency-Key is still running");
 		answer->retry_after_s = 1;
+	} else if (verdict == DP_KEY_NO_ROOM) {
+		ctl_http_problem(answer, 429, "too-many-keys",
+				 "use UUIDs of version 7 as keys, which have no such limit",
+				 "the partition has no room to remember another Idempotency-Key of "
+				 "this caller for a day");
+		answer->retry_after_s = 60;
+	} else if (verdict == DP_KEY_TOO_OLD) {
+		ctl_http_problem(
+			answer, 409, "key-too-old",
+			"read the log to see whether it has the records, or send them with "
+			"a new key",
+			"the partition no longer remembers the keys from the time in this "
+			"UUID, so it cannot tell whether the request is a repeat");
 	} else if (verdict == DP_KEY_REPEATED) {
 		ctl_http_answer_header(answer, "Idempotent-Replayed", "true");
 	}
@@ -132,13 +148,39 @@ static uint64_t hash_of(const char *name, const char *request)
 	return qr_read_u64(&reader);
 }
 
+/* The time in a UUID of version 7 (RFC 9562), in seconds since 1970. 0: the key has none. */
+static uint64_t date_of(const char *key)
+{
+	static const char form[] = "xxxxxxxx-xxxx-7xxx-xxxx-xxxxxxxxxxxx";
+	uint64_t time_s;
+
+	key += key[0] == '"'; /* the header's draft standard has quotes */
+	for (size_t i = 0; form[i] != '\0'; i++) {
+		if (form[i] == 'x' ? !isxdigit((uint8_t)key[i]) : key[i] != form[i])
+			return 0;
+	}
+	/* With a suffix, the UUID may name something far older than the request. */
+	if (key[strlen(form)] != '\0' && strcmp(key + strlen(form), "\"") != 0)
+		return 0;
+	time_s = (strtoull(key, NULL, 16) << 16 | strtoull(key + 9, NULL, 16)) / 1000;
+	return time_s <= ctl_moment_now() / QR_SECOND + AHEAD_MAX_S ? time_s : 0;
+}
+
+/* Whose share of the partition's table the key uses. */
+static uint64_t caller_of(const struct ctl_http_request *request, bool is_dated)
+{
+	/* A repeat must meet the horizon of its dated key, even from another address. */
+	const char *anonymous = is_dated ? "" : request->peer.name;
+	const char *name =
+		request->caller.via != CTL_VIA_NONE ? request->caller.subject : anonymous;
+
+	return hash_of(name, "") % WIRE_KEY_DATED + (is_dated ? WIRE_KEY_DATED : 0);
+}
+
 bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim,
 			struct dp_idempotency_key *key)
 {
 	struct ctl_receipts *receipts = call->daemon->receipts;
-	const char *caller = call->request->caller.via != CTL_VIA_NONE
-				     ? call->request->caller.subject
-				     : call->request->peer.name;
 	struct ctl_api_key given;
 	json_t *earlier;
 	char *request;
@@ -152,7 +194,9 @@ bool ctl_receipts_claim(const struct ctl_http_call *call, char **ret_claim,
 		return false;
 	name = ctl_heap_print("%s %s", ctl_records_log(call), given.id);
 	key->hash = hash_of(name, "");
-	key->fingerprint = wire_key_fingerprint(hash_of(name, request), hash_of(caller, ""));
+	key->created_s = date_of(given.text);
+	key->fingerprint = wire_key_fingerprint(hash_of(name, request),
+						caller_of(call->request, key->created_s != 0));
 	(void)pthread_mutex_lock(&receipts->lock);
 	expire(receipts);
 	earlier = json_object_get(receipts->all, name);
