@@ -43,7 +43,9 @@
 		 "keep only each key's newest record: off, on, which suspends retention, or "      \
 		 "with-retention")                                                                 \
 	ANY_TIME(compact_after_ms, DURATION, NULL, QR_SPAN_MAX_MS, 5, "compact_after",             \
-		 "compact-after", "Compact after", "compaction leaves younger records alone")      \
+		 "compact-after", "Compact after",                                                 \
+		 "compaction leaves younger records alone; 0: 15 minutes, or none if "             \
+		 "compact_every is that short")                                                    \
 	ANY_TIME(compact_every_ms, DURATION, NULL, QR_SPAN_MAX_MS, 5, "compact_every",             \
 		 "compact-every", "Compact every",                                                 \
 		 "how often new records are compacted at least; 0: by growth and tombstone age")   \

@@ -4,6 +4,7 @@
  */
 #include "control/daemon/cleaner.h"
 
+#include "consensus/base/compaction.h"
 #include "consensus/base/reserve.h"
 #include "consensus/wire/base.h"
 #include "control/daemon/compaction/run.h"
@@ -44,6 +45,7 @@ static struct qr_log_settings settings_of(const struct ctl_daemon *daemon,
 	if (partition->group < QR_CREATED_FIRST ? section != NULL : log != NULL)
 		settings = ctl_seed_settings(section, log);
 	ctl_ledger_unlock(daemon->ledger);
+	settings.compact_after_ms = qr_compact_after_ms(&settings);
 	return settings;
 }
 

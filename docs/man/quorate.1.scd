@@ -202,7 +202,7 @@ Many commands have these options:
 	- *--adopt*: wait until a log is read back from the nodes
 	- *--archive-hold*=_WORD_: how long the nodes keep expired records that the archive lacks: until-full, or always, which stops appends instead
 	- *--commit-quorum*=_N_: how many replicas must have a record before it is acknowledged; 0: a majority
-	- *--compact-after*=_TIME_: compaction leaves younger records alone; a time such as 7d or 12h
+	- *--compact-after*=_TIME_: compaction leaves younger records alone; 0: 15 minutes, or none if compact\_every is that short; a time such as 7d or 12h
 	- *--compact-every*=_TIME_: how often new records are compacted at least; 0: by growth and tombstone age; a time such as 7d or 12h
 	- *--compaction*=_WORD_: keep only each key's newest record: off, on, which suspends retention, or with-retention
 	- *--engine*=_WORD_: the consensus algorithm, raft or paxos

@@ -98,7 +98,7 @@ def harmed(path, is_missing):
 
 def old_logs():
   """Trimmed and compacted logs and spilled records return, and a damaged or missing object is replaced or named"""
-  logs = ("short:retention_bytes=4M", "table:compaction=on", "large:record_max=1M")
+  logs = ("short:retention_bytes=4M", "table:compaction=on,compact_after=1ms", "large:record_max=1M")
   with archiving.running(SNAPSHOTS, nodes=1, logs=logs) as (nodes, daemons, archive):
     def contents():
       return nodes.end("short"), read(nodes, "table"), nodes.quorate("read", "large").stdout

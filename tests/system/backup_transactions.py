@@ -83,7 +83,7 @@ def several_nodes():
 
 def slow_pipe():
   """During a slow backup, compaction and retention overtake it, a log gains partitions, and another is deleted"""
-  logs = ("short:retention_bytes=4M", "ballast", "debits:compaction=on")
+  logs = ("short:retention_bytes=4M", "ballast", "debits:compaction=on,compact_after=1ms")
   with tap.small_cluster(CONTROLLED, nodes=1, logs=logs) as nodes, Daemons(nodes) as daemons:
     nodes.start()
     daemons.start()

@@ -165,12 +165,14 @@ def ages(site):
   """Young records stay, and retention applies only with `with-retention`"""
   create(site, "ages", "--compaction", "on", "--compact-every", "1s", "--compact-after", "1h", "--retention-age", "1s")
   create(site, "witness", "--compaction", "on", "--compact-every", "1s", "--retention-age", "1s")
+  create(site, "usual", "--compaction", "on")
+  site.nodes.quorate("append", "usual", "--key", "k", input=(b"%01000d\n" % 0) * 2000)  # its size makes a round due
   for log in ("ages", "witness"):
     append(site, log, [{"key": key, "data": ""} for key in "aba"])
   for end in (4, 5, 6):  # more than a second passes
     append(site, "witness", [{"key": "a", "data": ""}])
     await_offsets(site, "witness", [1, end - 1])
-  equal(len(read(site, "ages")), 3, "the young records")
+  equal([len(read(site, log)) for log in ("ages", "usual")], [3, 2000], "the young records")
   alter(site, "witness", "--compaction", "with-retention")
   await_offsets(site, "witness", [])
   done = site.nodes.quorate("read", "witness", "--from", "1", check=False)
@@ -179,7 +181,7 @@ def ages(site):
 
 def space(site):
   """A log that is rewritten ten times stays near three times its live data and two segments, and stays whole until retention takes over"""
-  create(site, "busy", "--compaction", "on")
+  create(site, "busy", "--compaction", "on", "--compact-after", "1ms")
   lines = [b"%d:%01000d\n" % (key, key) for key in range(6000)]
   limit_bytes, peak_bytes = 3 * len(b"".join(lines)) + 2 * SEGMENT_BYTES, 0
 

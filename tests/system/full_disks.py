@@ -58,7 +58,7 @@ def appends(nodes, log, lines, *options, timeout_s=60):
 def compaction(_):
   """A compacted log that has filled all disks while no daemon ran is compacted from the reserves, and keeps every key"""
   with on_small_disks(3, 512) as (nodes, daemons, disks):
-    nodes.quorate("log", "create", "state", "--compaction", "on")
+    nodes.quorate("log", "create", "state", "--compaction", "on", "--compact-after", "1ms")
     daemons.close()
     # The base exceeds the log's ready space, and the part of a segment that a round may always try.
     table = b"".join(b"%d:%s\n" % pair for pair in enumerate(noise(6000).splitlines()))
@@ -79,7 +79,7 @@ def compaction(_):
 def large_base(_):
   """Appends stop while the disks still have room for a base that far exceeds the reserves, and resume after its round"""
   with on_small_disks(3, 256) as (nodes, daemons, disks):
-    nodes.quorate("log", "create", "state", "--compaction", "on")
+    nodes.quorate("log", "create", "state", "--compaction", "on", "--compact-after", "1ms")
     daemons.close()
     table = b"".join(b"%d:%s\n" % pair for pair in enumerate(noise(24000).splitlines()))  # 12 MB if packed; a reserve has 4 MB
     for _ in range(3):

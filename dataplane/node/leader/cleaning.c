@@ -11,6 +11,7 @@
  */
 #include "dataplane/node/leader/cleaning.h"
 
+#include "consensus/base/compaction.h"
 #include "consensus/base/reserve.h"
 #include "dataplane/node/group/life.h"
 #include "dataplane/node/leader/leader.h"
@@ -80,7 +81,7 @@ struct wire_ages dp_cleaning_ages(const struct dp_core *core, const struct dp_gr
 				    .time_ns,
 		.expired_end = dp_cleaning_expired_end(core, group),
 		.mature_end = aged_end(core, group, group->cleaning.maturing,
-				       group->config.settings.compact_after_ms),
+				       qr_compact_after_ms(&group->config.settings)),
 	};
 }
 
@@ -201,7 +202,7 @@ void dp_cleaning_tick(const struct dp_core *core, struct dp_group *group)
 	store_log_set_compacted(group->log, settings->compaction != QR_COMPACTION_OFF);
 	store_log_keep_headroom(group->log, needs_headroom(core, group));
 	move_marks(core, group, cleaning->expiring, settings->retention_age_ms);
-	move_marks(core, group, cleaning->maturing, settings->compact_after_ms);
+	move_marks(core, group, cleaning->maturing, qr_compact_after_ms(settings));
 	if (!dp_group_is_leader(group) || settings->compaction == QR_COMPACTION_OFF ||
 	    cleaning->visited_ns == 0) {
 		cleaning->visited_ns = core->now_ns;
