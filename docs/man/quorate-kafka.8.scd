@@ -32,7 +32,7 @@ When it accepts connections, it prints:
 	The number of threads that serve connections, from 1 to 16. Default: one for every two cores that the process may run on.
 
 *--auto-create*
-	Create a topic with one partition when a client asks for one that does not exist, and allows that.
+	Create a topic when a client asks for one that does not exist, and allows that. It gets the configuration's _default\_partitions_.
 
 *--initial-rebalance-delay* _MS_
 	How long an empty classic group waits for more members, as Kafka's _group.initial.rebalance.delay.ms_. Default: 3000.
