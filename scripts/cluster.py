@@ -161,6 +161,9 @@ class Cluster:
                 sections[f"log {name}"][key] = value
         for section, pairs in settings.items():
             sections.setdefault(section, {}).update(pairs)
+        if any(key in ("host", "address", "control", "kafka", "dns") and not str(value).startswith(("127.", "[::1]"))
+               for section, pairs in sections.items() if section.startswith("node ") for key, value in pairs.items()):
+            sections.setdefault("security", {"mode": "off"})  # Off loopback, a file must say that its cluster is open.
         with open(self.config, "w", encoding="utf-8") as out:
             for section, pairs in sections.items():
                 if self.engine and section.startswith("log ") and not section.startswith("log _"):

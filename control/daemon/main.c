@@ -310,8 +310,9 @@ static enum ctl_exit serve(struct process *process)
 		ctl_complain("signal handling cannot be set up: %s", strerrordesc_np(errno));
 		return CTL_EXIT_FAILED;
 	}
-	if (!ctl_target_resolve_own(process->target.config, process->claim.node->node))
-		return refuse(QR_NOT_FOUND);
+	error = ctl_target_prepare_own(process->target.config, process->claim.node->node);
+	if (error != QR_OK)
+		return refuse(error);
 	process->names = names_of(process);
 	error = start(process);
 	if (error == QR_OK)

@@ -380,10 +380,10 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *node,
 			 struct options *options)
 {
-	enum qr_error error;
+	enum qr_error error = ctl_target_prepare_own(config, node->node);
 
-	if (!ctl_target_resolve_own(config, node->node))
-		return CTL_EXIT_FAILED;
+	if (error != QR_OK)
+		return (enum ctl_exit)dp_notify_exit_status(error);
 	prepare_process();
 	ctl_history_follow(config, node->node);
 	options->policy.is_secured = config->security_mode == SEAL_MODE_REQUIRED;
@@ -393,9 +393,7 @@ static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *
 	if (error == QR_OK)
 		error = serve(config, node, options);
 	if (error == QR_DENIED && !options->policy.is_secured) {
-		ctl_complain(
-			"the cluster is secured, so clients must authenticate from now on: add "
-			"[security] to the configuration");
+		ctl_complain("the cluster is secured, so clients must authenticate from now on");
 		options->policy.is_secured = true;
 		error = serve(config, node, options);
 	}

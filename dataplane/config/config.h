@@ -73,6 +73,7 @@ struct dp_node_config {
 	qr_node node;
 	qr_group generation; /* tells the holders of one number apart; 0 for the first */
 	char data[DP_CONFIG_DIRECTORY_MAX]; /* data directory */
+	uint8_t data_anchor_bytes;	    /* of `data` that dp_config_anchor has put in front */
 	struct qr_ip host_ip; /* host = ADDRESS:PORT, for clients; core c at PORT + c */
 	uint16_t host_port;
 	char host_name[DP_CONFIG_HOST_NAME_MAX + 1]; /* empty: `host` is numeric */
@@ -193,6 +194,18 @@ QR_MUST_USE enum qr_error dp_config_load(struct dp_config *config, const char *p
 /** Parse INI text: what dp_config_load does with a file's content; `name` stands in errors. */
 QR_MUST_USE enum qr_error dp_config_parse(struct dp_config *config, const char *text,
 					  const char *name, struct dp_config_problem *ret_problem);
+/**
+ * After dp_config_parse of a file's text: make its relative paths begin at the file's directory.
+ * Those of flags and the environment come later, and begin at the working directory.
+ */
+QR_MUST_USE enum qr_error dp_config_anchor(struct dp_config *config, const char *path,
+					   struct dp_config_problem *ret_problem);
+/**
+ * Refuse a relative `data` that names another node's directory below the working directory, where
+ * release 0.5.0 looked for it. Errors: QR_CONFIG.
+ */
+QR_MUST_USE enum qr_error dp_config_check_data(const struct dp_node_config *node,
+					       struct dp_config_problem *ret_problem);
 /** One setting, as "section.key" = value: flags and environment (QUORATE_SECTION_KEY). */
 QR_MUST_USE enum qr_error dp_config_set(struct dp_config *config, const char *key,
 					const char *value, struct dp_config_problem *ret_problem);
@@ -205,6 +218,20 @@ QR_MUST_USE enum qr_error dp_config_finish(struct dp_config *config,
 /** All steps for a client: the defaults, the file, the environment, and dp_config_finish. */
 QR_MUST_USE enum qr_error dp_config_open(struct dp_config *config, const char *path,
 					 struct dp_config_problem *ret_problem);
+/**
+ * Without [security], only loopback is open. If the node has another address, require credentials,
+ * provided that there is a key file. Names that are not resolved do not count as loopback.
+ * Errors: QR_CONFIG  there is no key file.
+ */
+QR_MUST_USE enum qr_error dp_config_secure(struct dp_config *config,
+					   const struct dp_node_config *node,
+					   struct dp_config_problem *ret_problem);
+/** The key of an address at which other machines reach the node or its servers; NULL: none. */
+const char *dp_config_exposed_key(const struct dp_config *config,
+				  const struct dp_node_config *node);
+/** dp_config_check_data and dp_config_secure for a server's own nodes. Errors: QR_CONFIG. */
+QR_MUST_USE enum qr_error dp_config_prepare_own(struct dp_config *config, qr_nodes own,
+						struct dp_config_problem *ret_problem);
 /** What _finish checks of a log. The problem does not name the log, here and in the next call. */
 QR_MUST_USE enum qr_error dp_config_check_log(const struct dp_config *config,
 					      const struct dp_log_config *log,

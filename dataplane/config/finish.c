@@ -17,7 +17,6 @@
 #define SERVICE_RUN_DIR "/run/quorate"
 #define VOTERS_MAX DP_CONFIG_VOTERS_MAX
 
-#define RUN_DIR_MAX 64u /* a socket's path is 107 bytes, its name below the directory up to 40 */
 #define ENTRY_SLACK (uint64_t)(8 * KIB) /* of a stride: headers and padding of an entry */
 
 /* By profile: how long the links and the scheduler can keep a healthy node quiet. */
@@ -67,7 +66,7 @@ enum dp_link dp_config_link(const struct dp_config *config, qr_nodes hosted)
  */
 static void fill_run_dir(struct dp_config *config)
 {
-	char here[RUN_DIR_MAX + 1];
+	char here[DP_CONFIG_RUN_DIR_MAX + 1];
 	char whole[DP_CONFIG_DIRECTORY_MAX];
 	const char *below = config->run_dir;
 
@@ -76,7 +75,7 @@ static void fill_run_dir(struct dp_config *config)
 	while (strncmp(below, "./", 2) == 0)
 		below += 2;
 	if (snprintf(whole, sizeof(whole), "%s/%s", strcmp(here, "/") == 0 ? "" : here, below) >
-	    (int)RUN_DIR_MAX)
+	    (int)DP_CONFIG_RUN_DIR_MAX)
 		return;
 	memcpy(config->run_dir, whole, sizeof(whole));
 }
@@ -198,11 +197,11 @@ static enum qr_error check_dataplane(const struct dp_config *config,
 					  "more, or leave it out",
 					  datagram, WIRE_DATAGRAM_MIN);
 	}
-	if (strlen(config->run_dir) > RUN_DIR_MAX) {
+	if (strlen(config->run_dir) > DP_CONFIG_RUN_DIR_MAX) {
 		return dp_config_complain(problem,
 					  "[dataplane] run_dir is longer than %u bytes, and a "
 					  "socket's path has no room for more: use a shorter one",
-					  RUN_DIR_MAX);
+					  DP_CONFIG_RUN_DIR_MAX);
 	}
 	return QR_OK;
 }
@@ -525,4 +524,18 @@ enum qr_error dp_config_finish(struct dp_config *config, struct dp_config_proble
 	if (error != QR_OK && config->source[0] != '\0')
 		dp_config_locate(ret_problem, config->source);
 	return error;
+}
+
+enum qr_error dp_config_prepare_own(struct dp_config *config, qr_nodes own,
+				    struct dp_config_problem *ret_problem)
+{
+	for (uint32_t i = 0; i < config->node_count; i++) {
+		const struct dp_node_config *node = &config->nodes[i];
+
+		if (qr_nodes_has(own, node->node) &&
+		    (dp_config_check_data(node, ret_problem) != QR_OK ||
+		     dp_config_secure(config, node, ret_problem) != QR_OK))
+			return QR_CONFIG;
+	}
+	return QR_OK;
 }

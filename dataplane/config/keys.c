@@ -75,7 +75,7 @@ static const struct dp_config_key keys[] = {
 	 .help = "CPUs that the polling threads are pinned to, in order; empty: not pinned"},
 	{PROCESS("dataplane", "peer_port", NUMBER, peer_port), .min = 1024, .max = 65000,
 	 .fallback = "7000", .help = "UDP port of core 0 between nodes; core c is at this + c"},
-	{PROCESS("dataplane", "run_dir", PATH, run_dir),
+	{PROCESS("dataplane", "run_dir", PATH, run_dir), .max = DP_CONFIG_RUN_DIR_MAX,
 	 .help = "directory of the sockets: memif, telemetry, administration"},
 	{PROCESS("dataplane", "datagram_max", SIZE, datagram_max_bytes), .min = 0, .max = 16384,
 	 .multiple = 1,
@@ -159,10 +159,12 @@ static const struct dp_config_key keys[] = {
 	 .max = 36500 * QR_DAY, .multiple = QR_MS, .fallback = "0",
 	 .help = "retention_age of a new log whose creator names none"},
 	{PROCESS("control", "archive_credentials", PATH, archive_credentials), .fallback = "",
+	 .stays_relative = true,
 	 .help = "the file with the credentials of the archive's bucket; by default "
 		 "archive.credentials beside the configuration file, if that exists"},
 
 	{PROCESS("security", "key", PATH, security_key_named), .fallback = "cluster.key",
+	 .stays_relative = true,
 	 .help = "the file of the cluster's keys; a relative path begins at the configuration "
 		 "file"},
 	{PROCESS("security", "mode", WORD, security_mode), .words = mode_words,
@@ -181,7 +183,8 @@ static const struct dp_config_key keys[] = {
 	{PROCESS("services", "directory", PATH, services_directory), .fallback = "",
 	 .help = "directory of JSON files with services that this machine's daemon registers"},
 
-	{NODE("data", PATH, data), .fallback = NULL, .help = "the node's data directory"},
+	{NODE("data", PATH, data), .second = FIELD(dp_node_config, data_anchor_bytes),
+	 .fallback = NULL, .help = "the node's data directory"},
 	{NODE("host", ENDPOINT, host_ip), .second = FIELD(dp_node_config, host_port),
 	 .help = "address and port for clients (kernel UDP); core c is at the port + c"},
 	{NODE("device", DEVICES, device), .fallback = "",

@@ -10,7 +10,7 @@
 
 enum dp_config_kind {
 	DP_KIND_NAME,	  /* letters, digits, '.', '_', '-' */
-	DP_KIND_PATH,	  /* a file name */
+	DP_KIND_PATH,	  /* a file name; anchored, it has at most `max` bytes unless that is 0 */
 	DP_KIND_TEXT,	  /* anything without blanks */
 	DP_KIND_WORD,	  /* one of `words` */
 	DP_KIND_SWITCH,	  /* on, off */
@@ -40,7 +40,9 @@ struct dp_config_key {
 	enum dp_config_scope scope;
 	enum dp_config_kind kind;
 	struct dp_config_field field;
-	struct dp_config_field second; /* ENDPOINT: the port; NETWORK: the bits; else "is set" */
+	/* ENDPOINT: the port; NETWORK: the bits; PATH: the anchor's bytes; else "is set" */
+	struct dp_config_field second;
+	bool stays_relative; /* a PATH that joining machines copy, and that its user anchors */
 	uint64_t min;
 	uint64_t max;
 	uint64_t multiple;
@@ -50,6 +52,8 @@ struct dp_config_key {
 };
 
 #define DP_CONFIG_KEYS_MAX 96
+/* A socket's path has 107 bytes, and its name below the directory up to 40. */
+#define DP_CONFIG_RUN_DIR_MAX 64u
 
 /** The table; `ret_count` keys, those of a section next to each other. */
 const struct dp_config_key *dp_config_keys(uint32_t *ret_count);

@@ -12,6 +12,7 @@ qr_config_sources = files(
   'keys.c',
   'nodes.c',
   'parse.c',
+  'paths.c',
   'print.c',
   'quantity.c',
   'security.c',

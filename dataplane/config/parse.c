@@ -153,9 +153,8 @@ enum qr_error dp_config_load(struct dp_config *config, const char *path,
 	if (error != QR_OK)
 		return error;
 	error = dp_config_parse(config, text, path, ret_problem);
-	config->source_is_file = strcmp(config->source, path) == 0;
 	free(text);
-	return error;
+	return error == QR_OK ? dp_config_anchor(config, path, ret_problem) : error;
 }
 
 enum qr_error dp_config_open(struct dp_config *config, const char *path,

@@ -1,12 +1,15 @@
 /*
- * [security]: where the key file is, and whether the issuer's address is one. Owns no state.
+ * [security]: where the key file is, whether the issuer's address is one, and what holds without
+ * the section. Owns no state.
  */
 #include "dataplane/config/config.h"
 
 #include "dataplane/config/keys.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static enum qr_error place_key(struct dp_config *config, struct dp_config_problem *problem)
 {
@@ -59,4 +62,36 @@ enum qr_error dp_config_security_finish(struct dp_config *config,
 	enum qr_error error = place_key(config, ret_problem);
 
 	return error != QR_OK ? error : check_url(config->security_url, ret_problem);
+}
+
+const char *dp_config_exposed_key(const struct dp_config *config, const struct dp_node_config *node)
+{
+	if (!qr_ip_is_loopback(node->host_ip))
+		return "host";
+	if (config->profile != DP_PROFILE_DEV && !qr_ip_is_loopback(node->ip))
+		return "address";
+	if (node->control_port != 0 && !qr_ip_is_loopback(node->control_ip))
+		return "control";
+	if (node->kafka.port != 0 && !qr_ip_is_loopback(node->kafka.ip))
+		return "kafka";
+	return node->dns_port != 0 && !qr_ip_is_loopback(node->dns_ip) ? "dns" : NULL;
+}
+
+/* `quorate auth enable` leaves a key file, which also outlasts the node's data directory. */
+enum qr_error dp_config_secure(struct dp_config *config, const struct dp_node_config *node,
+			       struct dp_config_problem *ret_problem)
+{
+	const char *key = dp_config_exposed_key(config, node);
+
+	if (config->has_security || key == NULL)
+		return QR_OK;
+	if (access(config->security_key, F_OK) == 0 || errno != ENOENT) {
+		config->security_mode = SEAL_MODE_REQUIRED;
+		return QR_OK;
+	}
+	return dp_config_complain(ret_problem,
+				  "[node %u] %s is not a loopback address, so any host could read "
+				  "and change the logs: add the section [security] to %.180s, with "
+				  "'mode = off' if the cluster is meant to be open",
+				  node->node, key, config->source);
 }

@@ -130,7 +130,10 @@ static enum qr_error parse_path(const struct dp_config_key *key, void *object, c
 					  "shell knows: give the whole path",
 					  key->name, text);
 	}
-	return parse_string(key, object, text, problem);
+	if (parse_string(key, object, text, problem) != QR_OK)
+		return QR_CONFIG;
+	store_integer(object, key->second, 0);
+	return QR_OK;
 }
 
 static enum qr_error parse_name(const struct dp_config_key *key, void *object, const char *text,

@@ -3,7 +3,8 @@
  * thread. The node remembers the policy in its data directory (storage/io/policy.h); one that
  * cannot be read there ends the start.
  *
- * After a restore from a source without a mode, only the control log knows whether the cluster is
+ * After a restore from a source without a mode, or on a new disk at an address that other machines
+ * reach, only the control log knows whether the cluster is
  * secured. A node that has a key then requires credentials until its daemon has told it the mode.
  *
  * What a crash leaves: the policy from before a command or from after it.
@@ -16,6 +17,7 @@
 #include "storage/io/policy.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #define DENIALS_LOOK_NS 1000000000u
 #define UNTOLD_FLOOR UINT64_MAX /* differs from every real policy, so the daemon tells that one */
@@ -37,8 +39,19 @@ struct dp_host_security {
 
 /* ---- the start ---- */
 
+/* `quorate auth enable` edits no configuration, but leaves a key file. */
+static bool may_have_been_secured(const struct dp_host *host)
+{
+	const struct dp_config *config = &host->process->config;
+
+	return config->security_mode != SEAL_MODE_REQUIRED &&
+	       dp_config_exposed_key(config, host->config) != NULL &&
+	       access(config->security_key, F_OK) == 0;
+}
+
 enum qr_error dp_host_load_policy(struct dp_host *host, struct dp_problem *problem)
 {
+	const struct dp_config *config = &host->process->config;
 	struct dp_host_security *security = calloc(1, sizeof(*security));
 	enum qr_error error;
 
@@ -55,9 +68,17 @@ enum qr_error dp_host_load_policy(struct dp_host *host, struct dp_problem *probl
 				 "it",
 				 host->node, host->config->data);
 	}
-	security->began_untold = security->stored.serial == 0 &&
-				 host->process->config.control_nodes != 0 &&
-				 store_policy_is_awaited(host->directory.fd);
+	if (!config->has_security && config->security_mode == SEAL_MODE_REQUIRED &&
+	    security->told.mode == SEAL_MODE_BOTH) {
+		return dp_refuse(problem, QR_CONFIG,
+				 "node %u still serves any host, because 'quorate auth enable' has "
+				 "not taken its last step: add [security] to the configuration, "
+				 "with 'mode = both' to keep it so",
+				 host->node);
+	}
+	security->began_untold =
+		security->stored.serial == 0 && config->control_nodes != 0 &&
+		(store_policy_is_awaited(host->directory.fd) || may_have_been_secured(host));
 	if (security->began_untold)
 		security->told.floor = UNTOLD_FLOOR;
 	security->lacks_revocations = security->stored.serial == 0;
@@ -146,7 +167,7 @@ void dp_host_begin_security(struct dp_host *host)
 	security->began_with_key = true;
 	host->published->security = next_version(host);
 	if (is_untold(host) && host->process->config.security_mode != SEAL_MODE_REQUIRED) {
-		dp_warn("node %u was restored without its security mode, and requires credentials "
+		dp_warn("node %u does not know its security mode yet, and requires credentials "
 			"until its control daemon runs. If the cluster was open and other nodes "
 			"have no key, remove %s, and restart this node",
 			host->node, host->process->config.security_key);

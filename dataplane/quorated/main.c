@@ -348,6 +348,10 @@ int main(int argc, char **argv)
 	dp_hosts_resolve(&daemon.config, ~(qr_nodes)0);
 	if (dp_hosts_check_own(&daemon.config, daemon.options.nodes, &problem) != QR_OK)
 		return (int)refuse(problem.text, QR_NOT_FOUND);
+	if (dp_config_prepare_own(&daemon.config, daemon.options.nodes, &problem) != QR_OK) {
+		dp_warn("%s", problem.text);
+		return DP_EXIT_USAGE;
+	}
 	if (!dp_witness_check(&daemon.config, daemon.options.nodes))
 		return DP_EXIT_USAGE;
 	dp_witness_record(&daemon.config, daemon.options.nodes);

@@ -89,6 +89,8 @@ When the daemon serves its page, it prints:
 [control]
 nodes = 1,2,3
 
+[security]
+
 [node 1]
 control = 10.0.0.1:7180
 ```

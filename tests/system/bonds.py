@@ -224,8 +224,8 @@ def lacp_idle(rack):
   """LACP: a lone node that has nothing to send keeps both links, and answers over IPv6 in its VLAN"""
   equal(rack.stop(1), [0], "the exit status")
   with open(rack.config, "w", encoding="ascii") as config:
-    config.write("[cluster]\nprofile = bare-metal\n[dataplane]\nidle = thrifty\nrun_dir = /run/quorate\n[storage]\nsegment = 16M\n[log a]\n[node 1]\n"
-                 f"data = /data/alone\ndevice = {address(1)},{address(2)}\nbond = lacp\nvlan = 7\naddress = fd00::1/64\n")
+    config.write("[cluster]\nprofile = bare-metal\n[dataplane]\nidle = thrifty\nrun_dir = /run/quorate\n[storage]\nsegment = 16M\n[log a]\n"
+                 f"[security]\nmode = off\n[node 1]\ndata = /data/alone\ndevice = {address(1)},{address(2)}\nbond = lacp\nvlan = 7\naddress = fd00::1/64\n")
   rack.start(1)
   rack.wait_said(": up", 2)
   rack.guest.run("set -e; modprobe 8021q; ip link add link br0 name tagged type vlan id 7; echo 0 >/proc/sys/net/ipv6/conf/tagged/disable_ipv6\n"

@@ -51,7 +51,7 @@ def refused(nodes, program, *flags, status, words=(), env=None):
 
 def an_address_comes_later():
     """An address that this machine does not have yet: exit status 1"""
-    with one_node() as nodes:
+    with one_node({"security": {"mode": "off"}}) as nodes:
         refused(nodes, "quorated", "--set", f"node.1.host={ELSEWHERE}:{nodes.ports}", status=1, words=[ELSEWHERE])
         refused(nodes, "quorate-controld", env={"QUORATE_NODE_1_CONTROL": f"{ELSEWHERE}:{nodes.ports}"}, status=1,
                 words=[ELSEWHERE])

@@ -305,7 +305,7 @@ def without_plugins(nodes, kept, *flags):
 def missing_plugin():
     """a missing DPDK plugin: the node names the package to install, and does not blame memory"""
     def lab(link):
-        settings = ["cluster.profile=lab", f"dataplane.link={link}", "dataplane.datagram_max=1400"]
+        settings = ["security.mode=off", "cluster.profile=lab", f"dataplane.link={link}", "dataplane.datagram_max=1400"]
         for node in (1, 2, 3):
             settings += [f"node.{node}.device=lo", f"node.{node}.address=10.0.0.{node}/24"]
         return [f"--set={setting}" for setting in settings]

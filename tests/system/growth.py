@@ -9,7 +9,9 @@ import contextlib
 import csv
 import json
 import os
+import shutil
 import socket
+import subprocess
 import threading
 import time
 from pathlib import Path
@@ -142,6 +144,31 @@ def mistakes_change_nothing(site):
   equal(Path(site.nodes.config).read_text(), before, "the file")
 
 
+def only_loopback_is_open_unasked(_):
+  """Off loopback, a file must say that its cluster is open; after `auth enable`, even a node on a new disk requires credentials"""
+  with tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, addresses={1: address(6)}) as nodes, Daemons(nodes) as daemons:
+    file = Path(nodes.config)
+    explicit = file.read_text()
+    silent = explicit.replace("[security]\nmode = off\n", "")
+    file.write_text(silent.replace("[node 1]\n", f"[node 1]\nkafka = {address(6)}:9092\n"))
+    for program in ("dataplane/quorated", "control/quorate-controld", "control/quorate-kafka"):
+      done = subprocess.run([f"{tap.BUILD}/{program}", "--config", file, "--node", "1"], check=False, capture_output=True, timeout=60)
+      check(done.returncode == 2 and b"host is not a loopback address" in done.stderr, f"{program}: exit {done.returncode}: {done.stderr}")
+    file.write_text(explicit)
+    nodes.start()
+    daemons.start()
+    daemons.wait_ready()
+    nodes.quorate("auth", "enable", "--yes")
+    daemons.stop(1)
+    for text in (silent, explicit):
+      nodes.stop(1)
+      file.write_text(text)
+      for suffix in ("", "-control"):
+        shutil.rmtree(nodes.data(1) + suffix, ignore_errors=True)
+      nodes.start()
+      check("only holders of the key or of a ticket have access" in nodes.output(1), nodes.output(1))
+
+
 def an_exposed_node_keeps_its_clients(site):
   """An exposed node and its daemon serve at the new address and at the old one, and the writer continues"""
   planted = Path(site.nodes.directory, "planted")
@@ -272,5 +299,5 @@ def a_drain_keeps_the_racks(site):
 
 if __name__ == "__main__":
   lab.enter_network()
-  tap.run([mistakes_change_nothing, an_exposed_node_keeps_its_clients, bad_codes_are_refused, no_join_during_a_rotation, a_code_works_once,
-           one_command_raises_all_logs, a_new_node_gets_its_share, a_broken_rebalance_is_repaired, a_drain_keeps_the_racks], make_site)
+  tap.run([mistakes_change_nothing, only_loopback_is_open_unasked, an_exposed_node_keeps_its_clients, bad_codes_are_refused, no_join_during_a_rotation,
+           a_code_works_once, one_command_raises_all_logs, a_new_node_gets_its_share, a_broken_rebalance_is_repaired, a_drain_keeps_the_racks], make_site)

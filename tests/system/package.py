@@ -143,7 +143,8 @@ def the_plugins_are_there(rig):
   for profile, link in (("dev", "memif"), ("dev", "host"), ("lab", "af_packet"), ("lab", "af_xdp")):
     devices = [f"device = {name}\naddress = 10.9.0.{node}/24\n" if profile == "lab" else "" for node, name in ((1, "one"), (2, "two"))]
     nodes = "".join(f"[node {node}]\ndata = /srv/{link}/{node}\nhost = 127.0.0.1:{8000 + 100 * node}\n{devices[node - 1]}" for node in (1, 2))
-    machine.write("/srv/link.ini", f"[cluster]\nname = {link}\nprofile = {profile}\n[dataplane]\nlink = {link}\n{nodes}[log both]\n".encode())
+    machine.write("/srv/link.ini", (f"[cluster]\nname = {link}\nprofile = {profile}\n[dataplane]\nlink = {link}\n[security]\nmode = off\n"
+                                    f"{nodes}[log both]\n").encode())
     try:
       for node in (1, 2):
         machine.run(f"systemd-run --quiet --collect --unit quorate-link{node} -p Type=notify -p LimitMEMLOCK=infinity quorated -c /srv/link.ini -n {node}")

@@ -51,7 +51,17 @@ static const char rebalance_doc[] =
 
 /* ---- expose ---- */
 
-static bool can_expose(const struct dp_config *config, const struct ctl_address *host)
+static bool is_secured(struct ctl_options *options)
+{
+	json_t *answer = ctl_api_peek(options, 0, "/v1/security");
+	bool requires_credentials =
+		strcmp(ctl_json_word(answer, "mode"), seal_mode_name(SEAL_MODE_REQUIRED)) == 0;
+
+	json_decref(answer);
+	return requires_credentials;
+}
+
+static bool can_expose(struct ctl_options *options, const struct dp_config *config, const struct ctl_address *host)
 {
 	const struct dp_node_config *node = &config->nodes[0];
 	char ip[INET6_ADDRSTRLEN];
@@ -60,11 +70,8 @@ static bool can_expose(const struct dp_config *config, const struct ctl_address 
 		ctl_complain("%s has %u nodes: set 'host' in their sections, and restart them one "
 			     "at a time",
 			     config->source, config->node_count);
-	} else if (config->security_mode != SEAL_MODE_REQUIRED) {
-		ctl_complain(
-			"any host could control this cluster: run 'quorate auth enable', and add "
-			"[security] to %s first",
-			config->source);
+	} else if (config->security_mode != SEAL_MODE_REQUIRED && !is_secured(options)) {
+		ctl_complain("any host could control this cluster: run 'quorate auth enable' first");
 	} else if (qr_ip_is_loopback(host->ip) || !dp_listener_is_local(host->ip)) {
 		ctl_complain("%s is not an address of this machine that others reach: 'ip address' "
 			     "lists them",
@@ -78,13 +85,16 @@ static bool can_expose(const struct dp_config *config, const struct ctl_address 
 	return false;
 }
 
-static char *exposed_text(const char *before, const struct dp_node_config *node,
+static char *exposed_text(const char *before, const struct dp_config *config,
 			  const struct ctl_arguments *arguments)
 {
+	const struct dp_node_config *node = &config->nodes[0];
 	char *section = ctl_heap_print("node %u", node->node);
 	char *text = ctl_heap_print("%s", before);
 	char ip[INET6_ADDRSTRLEN];
 
+	if (config->security_mode != SEAL_MODE_REQUIRED)
+		ctl_own_set(&text, "security", "mode", seal_mode_name(SEAL_MODE_REQUIRED));
 	if (qr_ip_is_loopback(node->host_ip))
 		ctl_own_set(&text, section, "loopback", qr_ip_print(node->host_ip, ip));
 	if (arguments->own->device != NULL) { /* An interface's name has no colon. */
@@ -150,8 +160,8 @@ static enum ctl_exit expose(struct ctl_arguments *arguments)
 	if (dp_config_read(config->source, &before, &problem) != QR_OK) {
 		ctl_complain("%s", problem.text);
 	} else if (ctl_units_parse_address(arguments->own->host, &host) &&
-		   can_expose(config, &host) && is_alone(arguments->options)) {
-		after = exposed_text(before, &config->nodes[0], arguments);
+		   can_expose(arguments->options, config, &host) && is_alone(arguments->options)) {
+		after = exposed_text(before, config, arguments);
 		result = switch_to(config, before, after) ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 	}
 	if (result == CTL_EXIT_OK) {

@@ -66,6 +66,7 @@ static enum ctl_exit check(const char *path, const struct ctl_options *options)
 	problems = ctl_config_problems_find(text, path, config);
 	if (json_array_size(problems) == 0) {
 		ctl_config_problems_add_devices(config, problems);
+		ctl_config_problems_add_exposure(config, problems);
 		ctl_config_problems_add_key(config, problems);
 		ctl_config_problems_add_services(config, problems);
 		ctl_config_problems_warn_of_machines(config);

@@ -14,6 +14,7 @@
 #include "control/shared/services/plan.h"
 
 #include "consensus/base/address.h"
+#include "dataplane/config/hosts.h"
 #include "dataplane/config/text.h"
 #include "dataplane/keys/keys.h"
 
@@ -137,10 +138,10 @@ json_t *ctl_config_problems_find(const char *text, const char *name, struct dp_c
 			       name, line);
 		(void)add(problems, &problem, name);
 	}
-	ret_config->source_is_file = true; /* so a relative key file lies beside it */
 	/* what needs several keys means something only when each of them does */
 	if (json_array_size(problems) == 0 &&
-	    (dp_config_environment(ret_config, &problem) != QR_OK ||
+	    (dp_config_anchor(ret_config, name, &problem) != QR_OK ||
+	     dp_config_environment(ret_config, &problem) != QR_OK ||
 	     dp_config_finish(ret_config, &problem) != QR_OK))
 		(void)add(problems, &problem, name);
 	return problems;
@@ -196,6 +197,24 @@ void ctl_config_problems_add_key(const struct dp_config *config, json_t *problem
 		ctl_complain("warning: %s", text);
 	}
 	free(text);
+}
+
+/* A file that some node can start with gets only a warning. */
+void ctl_config_problems_add_exposure(struct dp_config *config, json_t *problems)
+{
+	struct dp_config_problem problem;
+	uint32_t refused_count = 0;
+
+	if (!config->has_security)
+		dp_hosts_resolve(config, ~(qr_nodes)0);
+	for (uint32_t i = config->node_count; i-- > 0;)
+		refused_count += dp_config_secure(config, &config->nodes[i], &problem) != QR_OK;
+	if (refused_count == config->node_count) {
+		ctl_json_append(problems, json_pack("{s:n, s:o}", "line", "text",
+						    ctl_json_string(problem.text)));
+	} else if (refused_count != 0) {
+		ctl_complain("warning: %s", problem.text);
+	}
 }
 
 void ctl_config_problems_warn_of_machines(const struct dp_config *config)

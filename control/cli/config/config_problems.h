@@ -29,6 +29,9 @@ char *ctl_config_find_key_problem(const struct dp_config *config);
 /** Report that problem. Only a secured node refuses to start, so others get a warning. */
 void ctl_config_problems_add_key(const struct dp_config *config, json_t *problems);
 
+/** Report the nodes that would be open to other machines, although the file does not say so. */
+void ctl_config_problems_add_exposure(struct dp_config *config, json_t *problems);
+
 /** Warn if one of several machines would hold a majority of a log of the file. */
 void ctl_config_problems_warn_of_machines(const struct dp_config *config);
 

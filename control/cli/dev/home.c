@@ -320,8 +320,7 @@ static bool write_config(const struct ctl_dev_home *home, const struct ctl_argum
 				    has_direct_io(home) ? "on" : "off");
 	bool is_written;
 
-	if (!arguments->own->is_open)
-		ctl_heap_add(&text, "\n[security]\n");
+	ctl_heap_add(&text, "\n[security]\n%s", arguments->own->is_open ? "mode = off\n" : "");
 	if (!arguments->own->is_open && home->node != 0)
 		ctl_heap_add(&text, "key = \"%s/cluster.key\"\n", home->secrets);
 	for (uint32_t node = 1; node <= CTL_DEV_NODES; node++) {

@@ -174,20 +174,6 @@ static enum ctl_exit list_access(struct ctl_options *options, enum seal_mode mod
 	return CTL_EXIT_OK;
 }
 
-static void advise(const struct ctl_options *options)
-{
-	struct dp_config *config = ctl_target_peek_config(&options->target);
-
-	(void)fflush(stdout);
-	if (config != NULL && config->security_mode != SEAL_MODE_REQUIRED) {
-		ctl_complain(
-			"put '[security] mode = required' into %s on each machine, so that a node "
-			"with a new disk is secured from its start",
-			config->source);
-	}
-	free(config);
-}
-
 static bool may_require(const struct ctl_arguments *arguments)
 {
 	return arguments->yes || arguments->options->json || !ctl_confirm_can() ||
@@ -220,8 +206,6 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 		result = reach(arguments, goal, mode);
 	if (result == CTL_EXIT_OK)
 		result = list_access(options, goal);
-	if (result == CTL_EXIT_OK && goal == SEAL_MODE_REQUIRED)
-		advise(options);
 	return result;
 }
 

@@ -86,15 +86,18 @@ struct dp_config *ctl_target_config(const struct ctl_target_choice *choice, bool
 	return NULL;
 }
 
-bool ctl_target_resolve_own(struct dp_config *config, qr_node own)
+enum qr_error ctl_target_prepare_own(struct dp_config *config, qr_node own)
 {
 	struct dp_config_problem problem;
+	enum qr_error error;
 
 	dp_hosts_resolve(config, qr_nodes_of(own));
-	if (dp_hosts_check_own(config, qr_nodes_of(own), &problem) == QR_OK)
-		return true;
-	ctl_complain("%s", problem.text);
-	return false;
+	error = dp_hosts_check_own(config, qr_nodes_of(own), &problem);
+	if (error == QR_OK)
+		error = dp_config_prepare_own(config, qr_nodes_of(own), &problem);
+	if (error != QR_OK)
+		ctl_complain("%s", problem.text);
+	return error;
 }
 
 static enum ctl_exit complain_of_endpoint(const char *text)

@@ -62,8 +62,11 @@ struct dp_config *ctl_target_config(const struct ctl_target_choice *choice, bool
 				    enum ctl_exit *ret_exit);
 /** The same if there is a sound one; nothing is told. */
 struct dp_config *ctl_target_peek_config(const struct ctl_target_choice *choice);
-/** Wait for the address of a server's own host name. Returns false after printing the reason. */
-bool ctl_target_resolve_own(struct dp_config *config, qr_node own);
+/**
+ * Wait for the address of a server's own host name, and apply dp_config_prepare_own.
+ * Errors, already printed: QR_NOT_FOUND, QR_CONFIG.
+ */
+QR_MUST_USE enum qr_error ctl_target_prepare_own(struct dp_config *config, qr_node own);
 /** The file with the archive's credentials, to free(). NULL: the environment has them. */
 char *ctl_target_bucket_credentials(const struct dp_config *config);
 

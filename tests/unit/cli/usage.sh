@@ -102,7 +102,7 @@ expect 'a sound configuration' 0 "sound: cluster 'a', profile dev, 1 node, 1 log
 expect 'its first problem' 2 "bad.ini:2: unknown key 'nam'" config check bad.ini
 expect 'and its second' 2 "bad.ini:5: host = 'y'" config check bad.ini
 cards() {
-	printf '[cluster]\nprofile = %s\n[log a]\n' "$1"
+	printf '[cluster]\nprofile = %s\n[security]\n[log a]\n' "$1"
 	printf '[node %s]\ndata = /%s\naddress = 10.0.0.%s/24\ndevice = %s\n' 1 1 1 "$2" 2 2 2 "$3"
 } >cards.ini
 cards bare-metal eth1 eth1
@@ -112,11 +112,13 @@ expect 'PCI addresses in a lab' 2 "must be an interface's name" config check car
 cards bare-metal f8615163-df3e-46c5-913f-f2d2f965ed0e eth1
 expect 'a file that serves only one node' 0 'warning: node 2 cannot start' config check cards.ini
 machines() {
-	printf '[control]\nnodes = 1,2,3\n'
+	printf '[control]\nnodes = 1,2,3\n[security]\nmode = off\n'
 	printf '[node %s]\ndata = /%s\nhost = %s\n' 1 1 "$1:7100" 2 2 "$2:7200" 3 3 "$3:7300"
 } >machines.ini
 machines 10.0.0.1 10.0.0.2 10.0.0.2
 expect 'a majority on one machine' 0 'nodes 2,3 are on the same machine' config check machines.ini
+grep -v -e security -e mode machines.ini >open.ini
+expect 'an open cluster off loopback' 2 'host is not a loopback address' config check open.ini
 expect 'problems as JSON' 2 '"line": 5' config check bad.ini -o json
 expect 'a configuration that is no file' 2 'cannot be read: Is a directory' config check .
 printf '\xff\xfe[\0' >wide.txt

@@ -649,6 +649,84 @@ static void a_relative_run_dir_is_below_the_current_directory(void **state)
 	assert_string_equal(config.run_dir, "/run/q");
 }
 
+static void write_file(const char *path, const char *text)
+{
+	FILE *file = fopen(path, "we");
+
+	assert_true(file != NULL && fputs(text, file) >= 0 && fclose(file) == 0);
+}
+
+static void expect_below(const char *path, const char *directory, const char *rest)
+{
+	assert_memory_equal(path, directory, strlen(directory));
+	assert_string_equal(path + strlen(directory), rest);
+}
+
+static void relative_paths_begin_at_the_file(void **state)
+{
+	char top[] = "/tmp/quorate-paths-XXXXXX";
+
+	(void)state;
+	assert_true(mkdtemp(top) != NULL && chdir(top) == 0 && mkdir("etc", 0700) == 0);
+	write_file("etc/q.ini", "[dataplane]\nrun_dir = ./run\n[services]\nca = ca.pem\n"
+				"directory = /srv\n[node 1]\ndata = d\n[log a]\n");
+	assert_int_equal(dp_config_open(&config, "etc/q.ini", &problem), QR_OK);
+	expect_below(config.nodes[0].data, top, "/etc/d");
+	expect_below(config.run_dir, top, "/etc/run");
+	expect_below(config.services_ca, top, "/etc/ca.pem");
+	assert_string_equal(config.services_directory, "/srv");
+	assert_int_equal(dp_config_prepare_own(&config, qr_nodes_of(1), &problem), QR_OK);
+
+	/* An earlier release has run in this working directory. */
+	assert_int_equal(mkdir("d", 0700), 0);
+	write_file("d/node", "");
+	assert_int_equal(dp_config_prepare_own(&config, qr_nodes_of(1), &problem), QR_CONFIG);
+	assert_non_null(strstr(problem.text, "write the whole path"));
+	assert_int_equal(symlink("../d", "etc/d"), 0);
+	assert_int_equal(dp_config_prepare_own(&config, qr_nodes_of(1), &problem), QR_OK);
+	assert_int_equal(dp_config_set(&config, "node.1.data", "e", &problem), QR_OK);
+	assert_true(config.nodes[0].data_anchor_bytes == 0 && config.nodes[0].data[0] == 'e');
+
+	assert_int_equal(finish("[node 1]\ndata = d\n[log a]\n"), QR_OK);
+	assert_int_equal(dp_config_anchor(&config, "/dev/stdin", &problem), QR_CONFIG);
+	assert_true(unlink("etc/d") == 0 && unlink("etc/q.ini") == 0 && unlink("d/node") == 0);
+	assert_true(rmdir("d") == 0 && rmdir("etc") == 0 && chdir("/") == 0 && rmdir(top) == 0);
+}
+
+static enum qr_error prepare(const char *lines, const char *key_file)
+{
+	char text[512];
+
+	(void)snprintf(text, sizeof(text), "[log a]\n[node 1]\ndata = /d\n%s", lines);
+	assert_int_equal(finish(text), QR_OK);
+	(void)snprintf(config.security_key, sizeof(config.security_key), "%s", key_file);
+	return dp_config_prepare_own(&config, qr_nodes_of(1), &problem);
+}
+
+static void only_loopback_is_open_by_default(void **state)
+{
+	static const char *const exposing[] = {
+		"host = 10.0.0.1:7100\n",
+		"control = 10.0.0.1:7180\n",
+		"kafka = [fd00::1]:9092\n",
+		"dns = 10.0.0.1:53\n",
+		"device = eth1\naddress = 10.0.0.1/24\n[cluster]\nprofile = lab\n",
+	};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(exposing) / sizeof(exposing[0]); i++) {
+		assert_int_equal(prepare(exposing[i], "/nonexistent"), QR_CONFIG);
+		assert_int_equal(prepare(exposing[i], "/dev/null"), QR_OK);
+		assert_int_equal(config.security_mode, SEAL_MODE_REQUIRED);
+	}
+	assert_int_equal(prepare("host = [::1]:7100\nkafka = 127.0.0.2:9092\n", "/dev/null"),
+			 QR_OK);
+	assert_int_equal(config.security_mode, SEAL_MODE_OFF);
+	assert_int_equal(prepare("host = 10.0.0.1:7100\n[security]\nmode = off\n", "/dev/null"),
+			 QR_OK);
+	assert_int_equal(config.security_mode, SEAL_MODE_OFF);
+}
+
 static void a_missing_file_is_named(void **state)
 {
 	(void)state;
@@ -782,6 +860,8 @@ int main(void)
 		cmocka_unit_test(what_people_type_means_what_they_mean),
 		cmocka_unit_test(data_below_a_quoted_name_is_not_left_behind),
 		cmocka_unit_test(a_relative_run_dir_is_below_the_current_directory),
+		cmocka_unit_test(relative_paths_begin_at_the_file),
+		cmocka_unit_test(only_loopback_is_open_by_default),
 		cmocka_unit_test(a_missing_file_is_named),
 		cmocka_unit_test(a_security_section_requires_credentials),
 		cmocka_unit_test(the_key_file_is_beside_the_configuration),
