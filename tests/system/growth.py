@@ -243,13 +243,20 @@ def a_code_works_once(site):
   equal(set(map(tuple, site.voters().values())), {(1,)}, "the voters: a single replica does not move")
 
 
-def one_command_raises_all_logs(site):
-  """With a third machine, one command gives every log three replicas, and spreads the leaders"""
+def a_third_node_raises_all_logs(site):
+  """With a third machine, every log gets three replicas unless its creator chose fewer, and the leaders are spread"""
+  site.nodes.quorate("log", "create", "pair")
+  site.nodes.quorate("log", "create", "lone", "--replicas", "1")
+  equal([warning.split(":")[0] for warning in site.nodes.status()["warnings"]], ["ONE COPY", "TWO COPIES"], "the warnings")
   site.join(3)
+  equal(site.settle()["state"], "done", "the rebalance")
+  check({"_control", "_audit", "demo", "orders", "pair"} <= {log for log, _ in site.voters()}, "a log is missing")
+  equal([log for (log, _), nodes in site.voters().items() if len(nodes) != 3], ["lone"], "the logs without three voters")
+  warning, = site.nodes.status()["warnings"]
+  check("would lose the records of lone/0;" in warning, warning)
   plan = site.ask("cluster", "rebalance", "--replicas", "3", "--dry-run")["groups"]
-  equal([(row["voters"], row["target"]) for row in plan], [([1], [1, 2, 3])] * len(site.voters()), "the plan")
+  equal([row["target"] for row in plan], [[1, 2, 3]], "the plan")
   site.nodes.quorate("cluster", "rebalance", "--replicas", "3")
-  check({"_control", "_audit", "demo", "orders"} <= {log for log, _ in site.voters()}, "a log is missing")
   site.check_spread()
   wait_for(lambda: all((node.get("leads") or 0) >= PARTITIONS // 3 for node in site.ask("node", "list")), PATIENCE_S, "even leaders")
   equal(site.ask("cluster", "rebalance", "--dry-run")["groups"], [], "what is left")
@@ -300,4 +307,4 @@ def a_drain_keeps_the_racks(site):
 if __name__ == "__main__":
   lab.enter_network()
   tap.run([mistakes_change_nothing, only_loopback_is_open_unasked, an_exposed_node_keeps_its_clients, bad_codes_are_refused, no_join_during_a_rotation,
-           a_code_works_once, one_command_raises_all_logs, a_new_node_gets_its_share, a_broken_rebalance_is_repaired, a_drain_keeps_the_racks], make_site)
+           a_code_works_once, a_third_node_raises_all_logs, a_new_node_gets_its_share, a_broken_rebalance_is_repaired, a_drain_keeps_the_racks], make_site)

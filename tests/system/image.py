@@ -150,7 +150,7 @@ def three_copies_form_a_cluster(site):
     (site.directory / name).touch(0o600)
     (site.directory / name).write_text(site.machines[2].run(f"cat /etc/quorate/{name}") + "\n")
   site.append_and_check()
-  first.run("quorate cluster rebalance --replicas 3")
+  wait_for(lambda: "running" not in first.run("quorate operation list"), 600, "the end of the rebalance")
   equal(site.voters(), dict.fromkeys(("_control", "events"), ["1", "2", "3"]), "the voters")
   equal(first.run("systemctl --failed --no-legend"), "", "units that failed")
 

@@ -227,7 +227,7 @@ def the_guide_makes_a_cluster(rig):
       check(b"has belonged to a cluster" in machines[node].ask(join).stdout, "a machine with a node of its own")
       machines[node].run(step("disable --now"))
       equal(machines[node].run(join), f"this machine is node {node}, and runs", "what the command says")
-    machines[3].run(step("rebalance").splitlines()[0])
+    wait_for(lambda: "running" not in machines[3].run("quorate operation list"), 120, "the end of the rebalance")
     healthy(machines[2])
     equal(machines[3].run("quorate member list --timeout 30 -o csv | cut -d, -f4 | sort -u").split(), ["role", "voter"], "the members")
     first.run("quorate member transfer events 2")

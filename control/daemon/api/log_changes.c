@@ -27,7 +27,6 @@
 #include <string.h>
 
 #define LOOK_NS (QR_SECOND / 10)
-#define REPLICAS 3 /* unless told */
 
 /* ---- what is asked for ---- */
 
@@ -249,7 +248,7 @@ static unsigned default_replicas(const struct ctl_http_call *call, qr_nodes name
 	free(config);
 	if (named != 0)
 		return qr_nodes_count(named);
-	return there < REPLICAS ? there : REPLICAS;
+	return there < CTL_PLACEMENT_REPLICAS ? there : CTL_PLACEMENT_REPLICAS;
 }
 
 /* Lists of nodes, one a partition; NULL: they cannot be placed; in the answer. */
@@ -571,6 +570,16 @@ static void take_defaults(const struct ctl_http_call *call, struct log_request *
 	take_default(call, request, QR_ROW_retention_age_ms, config->default_retention_age_ms);
 }
 
+/* The property keeps the log as it is when the cluster grows to three nodes. */
+static void note_chosen_replicas(const struct ctl_http_call *call,
+				 const struct log_request *request, unsigned voters)
+{
+	if ((request->asked.replicas != 0 || request->asked.nodes != 0) &&
+	    request->asked.first_group == 0 && voters < CTL_PLACEMENT_REPLICAS &&
+	    ctl_placement_began_small(call->daemon->config))
+		set_property(call->request->body, CTL_PLACEMENT_CHOSEN, json_sprintf("%u", voters));
+}
+
 /* The arguments of the record; NULL: it cannot be; in the answer. */
 static json_t *make_arguments(const struct ctl_http_call *call, struct log_request *request)
 {
@@ -582,8 +591,10 @@ static json_t *make_arguments(const struct ctl_http_call *call, struct log_reque
 	json_t *placement;
 	json_t *args;
 
-	if (!is_internal(request->asked.log))
+	if (!is_internal(request->asked.log)) {
 		take_defaults(call, request);
+		note_chosen_replicas(call, request, voters);
+	}
 	if (strcmp(request->asked.log, KAFKA_GROUPS_LOG) == 0)
 		needed = KAFKA_GROUP_HOMES;
 	if (request->asked.partitions < needed) {

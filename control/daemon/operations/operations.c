@@ -163,7 +163,7 @@ static void take(struct ctl_operations *all, const struct ctl_round *round,
 		one->rebalance.operation = operation->id;
 		one->rebalance.is_reassignment = operation->kind == CTL_OPERATION_REASSIGN;
 		one->rebalance.replicas = (unsigned)ctl_json_number(operation->args, "replicas");
-		one->rebalance.awaited = (qr_node)ctl_json_number(operation->args, "awaits");
+		one->rebalance.newcomer = (qr_node)ctl_json_number(operation->args, "awaits");
 		one->rebalance.purpose = ctl_autopilot_purpose(operation);
 		one->next = all->first;
 		all->first = one;

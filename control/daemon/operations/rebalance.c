@@ -86,6 +86,10 @@ static struct ctl_voters describe(const struct ctl_round *round, const struct ct
 	    partition->durability != WIRE_DURABLE_QUORUM ||
 	    ctl_state_is_deleted(state, view->group))
 		return voters;
+	if (replicas == CTL_REBALANCE_WIDEN) {
+		replicas =
+			ctl_widen_is_declined(round, state, partition) ? 0 : CTL_PLACEMENT_REPLICAS;
+	}
 	broken = find_broken(state, partition, members->learners);
 	voters.barred = members->learners & ~(broken != NULL ? broken->nodes : 0);
 	voters.least = voters.full == 0 ? replicas : 0;
@@ -110,6 +114,10 @@ struct ctl_rebalance_plan ctl_rebalance_plan(const struct ctl_round *round, unsi
 		.count = members->count,
 	};
 
+	/* Widening must not stop at two voters. */
+	if (replicas == CTL_REBALANCE_WIDEN &&
+	    qr_nodes_count(plan.placement.among) < CTL_PLACEMENT_REPLICAS)
+		replicas = 0;
 	for (uint32_t i = 0; i < members->count; i++) {
 		const struct ctl_member_view *view = &members->views[i];
 
@@ -152,11 +160,15 @@ static enum ctl_placement_scope scope_of(const struct ctl_rebalance *rebalance)
 
 static void update_plan(struct ctl_rebalance *rebalance, const struct ctl_round *round)
 {
-	struct ctl_rebalance_plan fresh =
-		ctl_rebalance_plan(round, rebalance->replicas, scope_of(rebalance));
+	struct ctl_rebalance_plan fresh = ctl_rebalance_plan(
+		round,
+		ctl_widen_follows_join(round, rebalance->newcomer) ? CTL_REBALANCE_WIDEN
+								   : rebalance->replicas,
+		scope_of(rebalance));
 	struct ctl_rebalance_plan *plan = &rebalance->plan;
 
 	if (have_same_start(plan, &fresh)) {
+		plan->placement.absent = fresh.placement.absent;
 		plan->disks = fresh.disks;
 		free(fresh.partitions);
 	} else {
@@ -448,8 +460,22 @@ static enum ctl_operation_state watch_others(struct ctl_rebalance *rebalance,
 	return found;
 }
 
+/* The node that must answer before replicas move, or 0. */
+static qr_node find_awaited(const struct ctl_rebalance *rebalance, const struct ctl_round *round)
+{
+	const struct ctl_placement *placement = &rebalance->plan.placement;
+	qr_nodes absent = placement->absent;
+
+	if (!rebalance->has_awaited && !qr_nodes_has(placement->among, rebalance->newcomer))
+		return rebalance->newcomer;
+	if (absent != 0 && qr_nodes_count(placement->among) < CTL_PLACEMENT_REPLICAS &&
+	    ctl_widen_follows_join(round, rebalance->newcomer))
+		return qr_nodes_take(&absent);
+	return 0;
+}
+
 static enum ctl_operation_state await_node(struct ctl_rebalance *rebalance,
-					   const struct ctl_round *round)
+					   const struct ctl_round *round, qr_node awaited)
 {
 	bool is_late = round->now - rebalance->progress >= AWAIT_NS;
 
@@ -457,7 +483,7 @@ static enum ctl_operation_state await_node(struct ctl_rebalance *rebalance,
 		&rebalance->text,
 		is_late ? "node %u has not started: start it, and run 'quorate cluster rebalance'"
 			: "waiting for node %u to start",
-		rebalance->awaited);
+		awaited);
 	return is_late ? CTL_OPERATION_FAILED : CTL_OPERATION_RUNNING;
 }
 
@@ -530,6 +556,7 @@ enum ctl_operation_state ctl_rebalance_advance(struct ctl_rebalance *rebalance,
 					       struct ctl_round *round)
 {
 	enum ctl_operation_state others = watch_others(rebalance, round);
+	qr_node awaited;
 
 	if (rebalance->progress == 0 || others == CTL_OPERATION_RUNNING)
 		rebalance->progress = round->now;
@@ -542,12 +569,12 @@ enum ctl_operation_state ctl_rebalance_advance(struct ctl_rebalance *rebalance,
 	if (rebalance->is_reassignment)
 		return reassign(rebalance, round);
 	update_plan(rebalance, round);
-	if (rebalance->awaited != 0) {
-		if (!qr_nodes_has(rebalance->plan.placement.among, rebalance->awaited))
-			return await_node(rebalance, round);
-		rebalance->awaited = 0;
+	awaited = rebalance->newcomer != 0 ? find_awaited(rebalance, round) : 0;
+	if (awaited != 0)
+		return await_node(rebalance, round, awaited);
+	if (!rebalance->has_awaited && rebalance->newcomer != 0)
 		rebalance->progress = round->now;
-	}
+	rebalance->has_awaited = true;
 	return begin_wave(rebalance, round) ? CTL_OPERATION_RUNNING : finish(rebalance, round);
 }
 

@@ -11,6 +11,14 @@
 
 #define CTL_PLACEMENT_CORES_MAX 16
 #define CTL_PLACEMENT_CORE_MAX QR_PARTITIONS_MAX /* a node that lacks the memory refuses them */
+#define CTL_PLACEMENT_REPLICAS 3u	/* of a log, unless its creator chooses otherwise */
+#define CTL_PLACEMENT_CHOSEN "replicas" /* the property of a log whose creator chose fewer */
+
+/** True if the cluster was founded with too few nodes for the default number of replicas. */
+static inline bool ctl_placement_began_small(const struct dp_config *config)
+{
+	return qr_nodes_count(config->control_nodes) < CTL_PLACEMENT_REPLICAS;
+}
 
 struct ctl_placement {
 	qr_nodes among;

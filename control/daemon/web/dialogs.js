@@ -66,7 +66,9 @@ function makeForm(view, settings) {
 		request: values => new RegExp(`^${NAME}$`).test(values.log?.[0]) ? {
 			method: 'POST', path: '/v1/logs',
 			body: {log: values.log[0], partitions: Number(values.partitions[0]) || undefined,
-			       replicas: Number(values.replicas[0]), ...changed(settings, values)},
+			       // A number would keep the log so small when the cluster grows.
+			       replicas: most < 3 && Number(values.replicas[0]) === most ? undefined : Number(values.replicas[0]),
+			       ...changed(settings, values)},
 		} : null,
 		verb: () => 'Create the log',
 		done: ({log}) => go({log}),

@@ -245,6 +245,37 @@ static void warn_of_machines(const struct ctl_cluster *cluster, struct ctl_findi
 	free(text);
 }
 
+/* One warning for all partitions with so many voters, which are too few to survive a failure. */
+static void warn_of_copies(const struct ctl_cluster *cluster, unsigned copies,
+			   struct ctl_findings *findings)
+{
+	const char *advice =
+		cluster->member_count < 3
+			? "grow the cluster to three machines ('quorate node invite')"
+			: "unless 'quorate operation list' shows a rebalance, run 'quorate "
+			  "cluster rebalance --replicas 3'";
+	struct ctl_affected affected = {0};
+	qr_nodes nodes = 0;
+
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const struct wire_partition *partition = &cluster->partitions[i];
+		const struct qr_configuration *members =
+			ctl_cluster_members(cluster, partition->group);
+
+		if (members != NULL && qr_nodes_count(members->voters) == copies) {
+			ctl_affected_add(&affected, partition->group);
+			nodes |= members->voters;
+		}
+	}
+	if (affected.count == 0)
+		return;
+	ctl_findings_add(
+		findings,
+		copies == 1 ? "ONE COPY: a failed disk of node %s would lose the records of %s; %s"
+			    : "TWO COPIES: one failure among the nodes %s would stop %s; %s",
+		ctl_units_nodes(nodes).text, ctl_affected_name(cluster, &affected).text, advice);
+}
+
 /* A cluster may run without daemons. It has them if one runs, or has written to the control log. */
 static void warn_of_daemons(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
@@ -287,6 +318,8 @@ void ctl_health_warnings(const struct ctl_cluster *cluster, struct ctl_findings 
 	warn_of_rules(cluster, ret_findings);
 	warn_of_base(cluster, ret_findings);
 	warn_of_machines(cluster, ret_findings);
+	warn_of_copies(cluster, 1, ret_findings);
+	warn_of_copies(cluster, 2, ret_findings);
 	for (enum wire_table table = 0; table < WIRE_TABLES; table++)
 		warn_of_table(cluster, table, ret_findings);
 	for (uint32_t i = 0; i < cluster->member_count; i++) {

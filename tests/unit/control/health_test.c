@@ -833,6 +833,18 @@ static void a_leader_with_only_a_commit_quorum_is_irreplaceable(void **state)
 	expect_problem("1 of its 5 voters answer, 4 are needed");
 }
 
+static void too_few_copies_are_named(void **state)
+{
+	(void)state;
+	expect_warning("");
+	for (uint32_t i = 0; i < cluster.replica_count; i++)
+		replicas[i].group.configuration.voters = 0x6;
+	expect_warning("TWO COPIES: one failure among the nodes 1,2 would stop events/0;");
+	for (uint32_t i = 0; i < cluster.replica_count; i++)
+		replicas[i].group.configuration.voters = 0x4;
+	expect_warning("ONE COPY: a failed disk of node 2 would lose the records of events/0;");
+}
+
 static void a_setting_that_is_not_in_force_is_named(void **state)
 {
 	struct ctl_findings warnings;
@@ -917,6 +929,7 @@ int main(void)
 		cmocka_unit_test_setup(tables_fit_eighty_columns, set_up),
 		cmocka_unit_test_setup(json_has_what_the_tables_have, set_up),
 		cmocka_unit_test_setup(a_leader_with_only_a_commit_quorum_is_irreplaceable, set_up),
+		cmocka_unit_test_setup(too_few_copies_are_named, set_up),
 		cmocka_unit_test_setup(a_setting_that_is_not_in_force_is_named, set_up),
 		cmocka_unit_test_setup(an_unreachable_node_does_not_look_empty, set_up),
 	};
