@@ -95,7 +95,7 @@ void ctl_launch_pass_names(const struct ctl_options *options);
 bool ctl_launch_pass_ends(const struct ctl_options *options);
 /** Become one of Quorate's programs. `words` begin with its name, and end with NULL. */
 enum ctl_exit ctl_launch_program(const char *build_folder, const char *const *words);
-/** Become quorated, with a control daemon beside it that ends with it. */
-enum ctl_exit ctl_launch_node(const char *config, qr_node node);
+/** Become quorated, with a control daemon and perhaps a gateway beside it that end with it. */
+enum ctl_exit ctl_launch_node(const char *config, qr_node node, bool has_gateway);
 
 #endif

@@ -185,23 +185,23 @@ static enum ctl_exit launch_for(const char *program, const char *build_folder, c
 }
 
 /*
- * Keep a control daemon running as long as quorated does, whatever that dies of. The one of an
- * earlier start may take a moment to end, and keeps others from its place until then.
+ * Keep a control daemon or a gateway running as long as quorated does, whatever that dies of. The
+ * one of an earlier start may take a moment to end, and keeps others from its place until then.
  */
-static void keep_daemon(const char *config, qr_node node)
+static void keep_running(const char *program, const char *config, qr_node node)
 {
 	pid_t parent = getpid();
 	pid_t keeper = ctl_programs_fork(SIGTERM);
 
 	if (keeper < 0)
-		ctl_complain("the control daemon is not started: %s", strerrordesc_np(errno));
+		ctl_complain("%s is not started: %s", program, strerrordesc_np(errno));
 	if (keeper != 0)
 		return;
 	while (getppid() == parent) {
 		pid_t daemon = ctl_programs_fork(SIGTERM);
 
 		if (daemon == 0)
-			_exit((int)launch_for("quorate-controld", "control", config, node));
+			_exit((int)launch_for(program, "control", config, node));
 		if (daemon > 0)
 			(void)waitpid(daemon, NULL, 0);
 		(void)nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
@@ -209,9 +209,11 @@ static void keep_daemon(const char *config, qr_node node)
 	_exit(CTL_EXIT_OK);
 }
 
-enum ctl_exit ctl_launch_node(const char *config, qr_node node)
+enum ctl_exit ctl_launch_node(const char *config, qr_node node, bool has_gateway)
 {
-	(void)signal(SIGHUP, SIG_IGN); /* for the process that keeps the daemon running */
-	keep_daemon(config, node);
+	(void)signal(SIGHUP, SIG_IGN); /* for the processes that keep the others running */
+	keep_running("quorate-controld", config, node);
+	if (has_gateway)
+		keep_running("quorate-kafka", config, node);
 	return launch_for("quorated", "dataplane", config, node);
 }

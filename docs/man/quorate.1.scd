@@ -342,6 +342,7 @@ Many commands have these options:
 	- *--address*=_IP/BITS_: on that card
 	- *--bond*=_active-backup|lacp_: how the two cards of --device A,B work together
 	- *--device*=_NAME_: the node's own network card: its PCI address, or an interface
+	- *--kafka*: also run a Kafka gateway, on port 9092; machines that join inherit this
 	- *--rack*=_NAME_: its rack or availability zone
 	- *--set*=_SECTION.KEY=VALUE_: another key of this machine's configuration; 'node' is its own section; can be repeated
 
@@ -352,7 +353,7 @@ Many commands have these options:
 *node join* _HOST:PORT_
 	Make this machine a node of a running cluster, through the control daemon of any node.
 
-	With the --code that 'quorate node invite' prints, the machine receives the configuration and the cluster's key, and then its share of the replicas. Run as root on a packaged machine, the command writes both files to /etc/quorate, and starts the units. Otherwise, and with --data, it writes them to DIRECTORY.
+	With the --code that 'quorate node invite' prints, the machine receives the configuration and the cluster's key, and then its share of the replicas. With the third node, the logs get three replicas. Run as root on a packaged machine, the command writes both files to /etc/quorate, and starts the units. Otherwise, and with --data, it writes them to DIRECTORY.
 
 	Without a code, the node hosts nothing at first. Run 'quorate node add HOST:PORT' on a machine of the cluster beforehand. For a secured cluster, also copy its key file to DIRECTORY/cluster.key; the daemon must then speak https.
 
@@ -363,8 +364,8 @@ Many commands have these options:
 	- *--data*=_DIRECTORY_: of the node (./quorate-data); its daemon uses DIRECTORY-control
 	- *--host*=_ADDRESS:PORT_: where clients and nodes find this one; otherwise the address that leads to the cluster
 	- *--no-rebalance*: with a code: move no replicas to this node; the autopilot still does
-	- *--start*: start quorated here, with a control daemon beside it
-	- *--address*, *--bond*, *--device*, *--rack*, *--set*: as for *node expose*
+	- *--start*: start quorated here, with a control daemon and any gateway beside it
+	- *--address*, *--bond*, *--device*, *--kafka*, *--rack*, *--set*: as for *node expose*
 
 *node add* _HOST:PORT_ [*--dry-run*]
 	Add a new machine to the running cluster. It gets a number, which all nodes learn at once; then start it there with 'quorated --join'. 'quorated --join' alone is enough where the control daemons accept changes from the new machine.

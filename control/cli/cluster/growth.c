@@ -2,6 +2,7 @@
  * `quorate node expose`, `node invite` and `cluster rebalance`: from one machine to several.
  * node_join.c is the new machine's side. Owns nothing.
  */
+#include "control/cli/config/inherit.h"
 #include "control/cli/config/own.h"
 #include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"
@@ -30,7 +31,7 @@ static const char expose_doc[] =
 	"\v"
 	"The node keeps its records, and its loopback address for the clients on this machine.\n\n"
 	"Examples:\n"
-	"  quorate node expose 192.168.1.11\n"
+	"  quorate node expose 192.168.1.11 --kafka\n"
 	"  quorate node expose 192.168.1.11 --device 0000:3b:00.0 --address 10.0.0.1/24";
 
 static const char invite_doc[] =
@@ -61,7 +62,8 @@ static bool is_secured(struct ctl_options *options)
 	return requires_credentials;
 }
 
-static bool can_expose(struct ctl_options *options, const struct dp_config *config, const struct ctl_address *host)
+static bool can_expose(struct ctl_options *options, const struct dp_config *config,
+		       const struct ctl_address *host)
 {
 	const struct dp_node_config *node = &config->nodes[0];
 	char ip[INET6_ADDRSTRLEN];
@@ -71,7 +73,8 @@ static bool can_expose(struct ctl_options *options, const struct dp_config *conf
 			     "at a time",
 			     config->source, config->node_count);
 	} else if (config->security_mode != SEAL_MODE_REQUIRED && !is_secured(options)) {
-		ctl_complain("any host could control this cluster: run 'quorate auth enable' first");
+		ctl_complain(
+			"any host could control this cluster: run 'quorate auth enable' first");
 	} else if (qr_ip_is_loopback(host->ip) || !dp_listener_is_local(host->ip)) {
 		ctl_complain("%s is not an address of this machine that others reach: 'ip address' "
 			     "lists them",
@@ -102,6 +105,8 @@ static char *exposed_text(const char *before, const struct dp_config *config,
 			    strchr(arguments->own->device, ':') != NULL ? "bare-metal" : "lab");
 	}
 	ctl_own_apply(&text, node->node, arguments);
+	if (arguments->own->kafka)
+		ctl_inherit_add_kafka(&text, node->node);
 	free(section);
 	return text;
 }
@@ -110,17 +115,19 @@ static char *exposed_text(const char *before, const struct dp_config *config,
 static bool switch_to(const struct dp_config *config, const char *before, const char *after)
 {
 	qr_node node = config->nodes[0].node;
+	bool has_kafka = ctl_inherit_has_kafka(after, node);
 	bool was_running;
 
 	if (!ctl_own_is_valid(after, config->source) || !ctl_own_write(config->source, after))
 		return false;
 	if (strcmp(config->source, CTL_OWN_CONFIG) != 0 || !ctl_own_has_units()) {
-		printf("%s was changed: restart quorated and quorate-controld\n", config->source);
+		printf("%s was changed: restart quorated and quorate-controld%s\n", config->source,
+		       has_kafka ? ", and quorate-kafka" : "");
 		return true;
 	}
 	was_running = ctl_own_systemctl("is-active", "--", node);
 	if (ctl_own_restart_units(node))
-		return true;
+		return !has_kafka || ctl_own_restart_gateway(node);
 	ctl_complain("node %u does not start like that, so it gets its old configuration back: "
 		     "'journalctl -u quorated@%u' has the cause",
 		     node, node);

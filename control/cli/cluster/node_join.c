@@ -51,7 +51,8 @@ static const char doc[] =
 	"Make this machine a node of a running cluster, through the control daemon of any node.\v"
 	"With the --code that 'quorate node invite' prints, the machine receives the configuration "
 	"and the cluster's key, "
-	"and then its share of the replicas. Run as root on a packaged machine, the command writes "
+	"and then its share of the replicas. With the third node, the logs get three replicas. Run "
+	"as root on a packaged machine, the command writes "
 	"both files to /etc/quorate, "
 	"and starts the units. Otherwise, and with --data, it writes them to DIRECTORY.\n\n"
 	"Without a code, the node hosts nothing at first. Run 'quorate node add HOST:PORT' on a "
@@ -222,6 +223,8 @@ static enum ctl_exit update_file(struct joining *joining, const char *text, bool
 	ctl_own_apply(&edited, joining->node, joining->arguments);
 	ctl_inherit(&edited, text, joining->node);
 	ctl_own_apply(&edited, joining->node, joining->arguments); /* The options prevail. */
+	if (joining->arguments->own->kafka)
+		ctl_inherit_add_kafka(&edited, joining->node);
 	joining->has_kafka = ctl_inherit_has_kafka(edited, joining->node);
 	written = strcmp(edited, text) == 0 ||
 		  ((!checks || ctl_own_is_valid(edited, joining->file)) &&
@@ -510,7 +513,7 @@ static enum ctl_exit join(struct joining *joining)
 	if (!finish(joining))
 		return CTL_EXIT_FAILED;
 	if (arguments->own->start)
-		return ctl_launch_node(joining->file, joining->node);
+		return ctl_launch_node(joining->file, joining->node, joining->has_kafka);
 	if (joining->is_packaged) {
 		if (!ctl_own_restart_units(joining->node)) {
 			ctl_complain(
@@ -520,12 +523,9 @@ static enum ctl_exit join(struct joining *joining)
 			return CTL_EXIT_FAILED;
 		}
 		printf("this machine is node %u, and runs\n", joining->node);
-		if (joining->has_kafka && !ctl_own_start_gateway(joining->node)) {
-			printf("give its Kafka gateway a certificate, and run 'systemctl enable "
-			       "--now quorate-kafka@%u'\n",
-			       joining->node);
-		}
-		return CTL_EXIT_OK;
+		return !joining->has_kafka || ctl_own_restart_gateway(joining->node)
+			       ? CTL_EXIT_OK
+			       : CTL_EXIT_FAILED;
 	}
 	printf("this machine is node %u: start it with\n"
 	       "  quorated --config %s --node %u\n"
@@ -602,7 +602,7 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT_OWN(advertise_control), ctl_own_read_endpoint},
 	{"data", 0, "DIRECTORY", "of the node (./quorate-data); its daemon uses DIRECTORY-control",
 	 CTL_AT_OWN(data), NULL},
-	{"start", 0, NULL, "start quorated here, with a control daemon beside it",
+	{"start", 0, NULL, "start quorated here, with a control daemon and any gateway beside it",
 	 CTL_AT_OWN(start), NULL},
 	{0},
 };

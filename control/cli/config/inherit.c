@@ -74,6 +74,21 @@ void ctl_inherit(char **text, const char *before, qr_node node)
 	free(models);
 }
 
+void ctl_inherit_add_kafka(char **text, qr_node node)
+{
+	struct dp_config *config = parse(*text);
+	const struct dp_node_config *own = dp_config_node(config, node);
+
+	if (own != NULL) {
+		struct dp_node_config model = *own;
+
+		model.kafka.ip = own->host_ip;
+		model.kafka.port = own->kafka.port != 0 ? own->kafka.port : CTL_OWN_KAFKA_PORT;
+		copy_kafka(text, own, model);
+	}
+	free(config);
+}
+
 bool ctl_inherit_has_kafka(const char *text, qr_node node)
 {
 	struct dp_config *config = parse(text);

@@ -9,6 +9,8 @@
  * `before`. If the node has its addresses there already, only its Kafka gateway follows its `host`.
  */
 void ctl_inherit(char **text, const char *before, qr_node node);
+/** Put the node's Kafka gateway at its `host`. A gateway that exists keeps its port. */
+void ctl_inherit_add_kafka(char **text, qr_node node);
 bool ctl_inherit_has_kafka(const char *text, qr_node node);
 
 #endif

@@ -89,6 +89,9 @@ const struct ctl_usage_item ctl_own_items[] = {
 	 CTL_AT_OWN(bond), NULL},
 	{"address", 0, "IP/BITS", "on that card", CTL_AT_OWN(address), NULL},
 	{"rack", 0, "NAME", "its rack or availability zone", CTL_AT_OWN(rack), NULL},
+	{"kafka", 0, NULL,
+	 "also run a Kafka gateway, on port 9092; machines that join inherit this",
+	 CTL_AT_OWN(kafka), NULL},
 	{"set", QR_OPTION_COLLECTS, "SECTION.KEY=VALUE",
 	 "another key of this machine's configuration; 'node' is its own section; can be repeated",
 	 CTL_AT(body), read_setting},
@@ -262,13 +265,17 @@ bool ctl_own_restart_units(qr_node node)
 	return ctl_own_systemctl("enable", "--", node) && ctl_own_systemctl("restart", "--", node);
 }
 
-/* Without the TLS options of a drop-in, a gateway would attract clients that it must refuse. */
-bool ctl_own_start_gateway(qr_node node)
+bool ctl_own_restart_gateway(qr_node node)
 {
 	char *unit = ctl_heap_print("quorate-kafka@%u", node);
-	bool runs = access("/etc/systemd/system/quorate-kafka@.service.d", F_OK) == 0 &&
-		    systemctl("enable", "--now", unit, NULL);
+	bool runs = systemctl("enable", "--", unit, NULL) && systemctl("restart", "--", unit, NULL);
 
+	if (!runs) {
+		ctl_complain(
+			"node %u runs, but its Kafka gateway does not start: see 'journalctl -u "
+			"%s', and repeat the command",
+			node, unit);
+	}
 	free(unit);
 	return runs;
 }

@@ -8,6 +8,7 @@
 
 #define CTL_OWN_CONFIG "/etc/quorate/quorate.ini" /* of the units */
 #define CTL_OWN_PORT 7100u			  /* of a node that has its machine to itself */
+#define CTL_OWN_KAFKA_PORT 9092u
 
 /** Of `node expose`, `node invite`, `node join` and `config init`. */
 struct own_arguments {
@@ -21,11 +22,12 @@ struct own_arguments {
 	const char *data;
 	const char *code; /* of an invitation */
 	qr_ns life;	  /* of an invitation; 0: the default */
+	bool kafka;
 	bool no_rebalance;
 	bool start;
 };
 
-/** --device, --bond, --address, --rack and --set. */
+/** --device, --bond, --address, --rack, --kafka and --set. */
 extern const struct ctl_usage_item ctl_own_items[];
 /** Reads ADDRESS:PORT, as the file takes it. */
 ctl_usage_reader ctl_own_read_endpoint;
@@ -53,7 +55,7 @@ bool ctl_own_has_units(void);
 bool ctl_own_systemctl(const char *verb, const char *option, qr_node node);
 /** Enable the node's units, and restart them. False: systemctl has said why. */
 bool ctl_own_restart_units(qr_node node);
-/** Enable and start the Kafka gateway, if the operator has prepared its unit. */
-bool ctl_own_start_gateway(qr_node node);
+/** Likewise the unit of its Kafka gateway. Returns false after printing the reason. */
+bool ctl_own_restart_gateway(qr_node node);
 
 #endif

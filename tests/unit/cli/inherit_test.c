@@ -55,9 +55,24 @@ static void a_kafka_gateway_moves_with_its_node(void **state)
 	free(text);
 }
 
+static void a_gateway_is_added_at_the_host(void **state)
+{
+	char *text = ctl_heap_print("[node 1]\nhost = 10.0.0.5:7100\n");
+
+	(void)state;
+	ctl_inherit_add_kafka(&text, 1);
+	assert_string_equal(text, "[node 1]\nkafka = 10.0.0.5:9092\nhost = 10.0.0.5:7100\n");
+	free(text);
+	text = ctl_heap_print("[node 1]\nhost = 10.0.0.5:7100\nkafka = 127.0.0.1:9000\n");
+	ctl_inherit_add_kafka(&text, 1);
+	assert_string_equal(text, "[node 1]\nhost = 10.0.0.5:7100\nkafka = 10.0.0.5:9000\n");
+	free(text);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_gateway_is_added_at_the_host),
 		cmocka_unit_test(a_card_gets_what_fits_it),
 		cmocka_unit_test(a_kafka_gateway_gets_an_address_of_its_own),
 		cmocka_unit_test(a_kafka_gateway_moves_with_its_node),
