@@ -12,6 +12,7 @@
 #include "control/gateway/groups/upkeep.h"
 #include "control/gateway/handlers/sender.h"
 #include "control/gateway/server/prefetch.h"
+#include "control/gateway/server/security/daemon.h"
 #include "control/gateway/server/worker.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/complain.h"
@@ -213,6 +214,7 @@ static void tick(struct kafka_gateway *gateway)
 	if (kafka_gateway_is_first(gateway)) {
 		kafka_status_poller_tick(&gateway->poller, gateway->client, gateway->config);
 		kafka_peers_tick(gateway);
+		kafka_daemon_note_nodes(gateway);
 		kafka_classic_tick(&gateway->groups);
 	}
 }

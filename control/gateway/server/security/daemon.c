@@ -1,5 +1,5 @@
 /*
- * Each call has a client of its own, and so shares nothing with other threads.
+ * Each call has a client of its own. Threads share only the addresses of the daemons.
  *
  * A call may carry a password, and its answer grants rights. So it goes only to this user's Unix
  * sockets, the own node's first, and over TLS to the daemons that `ca` vouches for.
@@ -13,10 +13,12 @@
 #include "control/shared/base/json.h"
 #include "control/shared/base/names.h"
 
+#include "consensus/wire/known.h"
 #include "dataplane/client/internal/daemons.h"
 #include "dataplane/keys/keys.h"
 
 #include <inttypes.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -24,6 +26,45 @@
 /* The first daemon gets half of each timeout. */
 #define ASK_NS (30 * QR_SECOND)
 #define JSON_HEADER "Content-Type: application/json"
+
+/* By node, as the cluster describes them. The file lacks the nodes that have joined after it. */
+static struct wire_address described[QR_NODE_MAX + 1];
+static pthread_mutex_t described_lock = PTHREAD_MUTEX_INITIALIZER;
+
+void kafka_daemon_note_nodes(const struct kafka_gateway *gateway)
+{
+	(void)pthread_mutex_lock(&described_lock);
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		const struct wire_endpoint *known = dp_client_node(gateway->machine, node);
+
+		if (!qr_nodes_has(gateway->poller.nodes, node) || qr_ip_is_none(known->ip)) {
+			described[node].port = 0;
+		} else if (known->daemon.port != 0 && known->advertised.port == 0) {
+			described[node] = known->daemon;
+		} else {
+			described[node] =
+				(struct wire_address){known->ip, wire_daemon_port(known->port)};
+		}
+	}
+	(void)pthread_mutex_unlock(&described_lock);
+}
+
+/* The daemons of the file, and then those of the other nodes, as "HOST:PORT," each. To free(). */
+static char *list_daemons(const struct dp_config *config)
+{
+	char *list = dp_config_daemons(config);
+	char address[QR_ADDRESS_BYTES];
+
+	(void)pthread_mutex_lock(&described_lock);
+	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
+		if (described[node].port != 0 && dp_config_node(config, node) == NULL)
+			ctl_heap_add(&list, "%s,",
+				     qr_address_print(described[node].ip, described[node].port,
+						      address));
+	}
+	(void)pthread_mutex_unlock(&described_lock);
+	return list;
+}
 
 static int check_stop(void *is_stopped, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
 {
@@ -61,7 +102,7 @@ static void add_socket(struct dp_daemons *daemons, const struct dp_config *confi
 static void add_daemons(struct dp_daemons *daemons, const struct kafka_gateway *gateway)
 {
 	const struct dp_config *config = gateway->config;
-	char *list = gateway->policy.ca != NULL ? dp_config_daemons(config) : NULL;
+	char *list = gateway->policy.ca != NULL ? list_daemons(config) : NULL;
 	struct dp_reason unused;
 
 	add_socket(daemons, config, gateway->brokers.self);

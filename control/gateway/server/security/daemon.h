@@ -43,6 +43,8 @@ struct kafka_daemon_answer kafka_daemon_call(const struct kafka_gateway *gateway
  */
 bool kafka_daemon_create_log(const struct kafka_gateway *gateway, const char *log,
 			     uint32_t partitions, uint64_t retention_bytes, const char *need);
+/** Remember where the nodes' daemons are, for later calls. The first loop. */
+void kafka_daemon_note_nodes(const struct kafka_gateway *gateway);
 /** Fill the table of control/shared/base/names.h. Any thread. */
 void kafka_daemon_load_names(const struct kafka_gateway *gateway);
 
