@@ -51,7 +51,7 @@ foreach row : [
    ['ctl_actions', 'ctl_operations', 'ctl_oauth', 'ctl_metrics', 'ctl_web', 'ctl_proxy', 'ctl_dns', 'ctl_files', 'ctl_record_forms', 'ctl_kafka']],
   ['ctl_daemon', ctl_daemon_sources, ['ctl_api', 'ctl_compaction']],
 
-  ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_actions', 'ctl_token', 'ctl_folder', 'ctl_record_forms']],
+  ['ctl_cli', ctl_cli_sources, cluster_uses + client_uses + ['ctl_actions', 'ctl_token', 'ctl_folder', 'ctl_record_forms', 'ctl_tls']],
   ['ctl_gateway', ctl_gateway_sources, ['ctl_kafka', 'ctl_cluster', 'ctl_tls']],
   ['ctl_cut', ctl_cut_sources, ['qr_partition']],
   ['ctl_recovery', ctl_recovery_sources, ['ctl_cut']],

@@ -518,7 +518,7 @@ class Daemons:
 
     def address(self, node):
         """HOST:PORT, as it told."""
-        return self.output(node).split("page at http://")[1].split("/")[0]
+        return self.output(node).split("page at ")[1].split("/")[2]
 
     def kill(self, node):
         self.processes[node].kill()

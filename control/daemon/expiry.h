@@ -1,6 +1,7 @@
 /*
  * Warns when the daemon's certificate is about to expire, and when it has expired: in the daemon's
- * log, and through its node in the cluster's status, which clients read without TLS.
+ * log, and through its node in the cluster's status, which clients read without TLS. The node also
+ * reports a refused file of clients' authorities.
  */
 #ifndef CTL_DAEMON_EXPIRY_H
 #define CTL_DAEMON_EXPIRY_H

@@ -35,7 +35,7 @@
 #include "control/shared/cluster/access.h"
 #include "control/shared/cluster/history.h"
 #include "control/shared/tls/client_ca.h"
-#include "control/shared/tls/files.h"
+#include "control/shared/tls/settings.h"
 
 #include "dataplane/config/hosts.h"
 #include "dataplane/notify/notify.h"
@@ -60,7 +60,9 @@ struct process {
 	struct ctl_daemon daemon;
 	struct ctl_driver *driver;
 	struct ctl_restorer *restorer;
-	char *names; /* that pages are opened by, with commas between */
+	char *names;	 /* that pages are opened by, with commas between */
+	char *own_names; /* of its own certificate: those, and its addresses */
+	struct ctl_tls_paths tls;
 	const char *notify_socket;
 	bool watchdog; /* the service manager wants to hear that all is alive */
 	int signals;
@@ -102,13 +104,16 @@ static bool handle_signals(const struct process *process)
 static void print_address(const struct process *process, const char *what)
 {
 	const struct dp_node_config *node = process->claim.node;
+	bool is_secured = process->target.config->security_mode == SEAL_MODE_REQUIRED;
 	const char *warning =
-		process->target.config->security_mode == SEAL_MODE_REQUIRED
-			? ", INSECURE: it accepts credentials without TLS"
-			: ", INSECURE: any host that reaches it may change everything";
+		is_secured ? ", INSECURE: it accepts credentials without TLS"
+			   : ", INSECURE: any host that reaches it may change everything";
 
 	(void)printf("quorate-controld: node %u %s, page at %s://%s/%s\n", node->node, what,
-		     process->options.certificate != NULL ? "https" : "http",
+		     process->tls.certificate != NULL ||
+				     (is_secured && !qr_ip_is_loopback(node->control_ip))
+			     ? "https"
+			     : "http",
 		     ctl_units_address(node->control_ip, node->control_port).text,
 		     process->options.insecure ? warning : "");
 	(void)fflush(stdout);
@@ -197,15 +202,31 @@ static void stop(struct process *process)
 	ctl_watch_stop(daemon->watch);
 }
 
-/* Those of --name, the node's, and the host of [security] url. To free(). */
+/* Those of --name and [tls], the node's, and the host of [security] url. To free(). */
 static char *names_of(const struct process *process)
 {
 	const char *scheme_end = strstr(process->target.config->security_url, "://");
 	const char *host = scheme_end != NULL ? scheme_end + strlen("://") : "";
 
-	return ctl_heap_print("%.*s,%s,%s", (int)strcspn(host, ":/"), host,
-			      process->claim.node->host_name,
+	return ctl_heap_print("%.*s,%s,%s,%s", (int)strcspn(host, ":/"), host,
+			      process->claim.node->host_name, process->target.config->tls_names,
 			      process->options.names != NULL ? process->options.names : "");
+}
+
+static void choose_tls(struct process *process)
+{
+	const struct ctl_daemon_options *options = &process->options;
+	const struct dp_node_config *node = process->claim.node;
+
+	process->names = names_of(process);
+	process->own_names =
+		ctl_tls_settings_names(process->target.config, node,
+				       options->is_behind_nat || qr_ip_is_none(node->control_ip));
+	ctl_heap_add(&process->own_names, "%s", options->names != NULL ? options->names : "");
+	process->tls = ctl_tls_settings_paths(
+		process->target.config,
+		(struct ctl_tls_paths){options->certificate, options->key, options->client_ca,
+				       .names = process->own_names});
 }
 
 static enum qr_error start_services(struct ctl_daemon *daemon)
@@ -236,9 +257,11 @@ static enum qr_error start(struct process *process)
 									   : (struct qr_ip){{0}},
 		.port = node->control_port,
 		.socket_path = process->claim.socket_path,
-		.certificate = process->options.certificate,
-		.key = process->options.key,
-		.client_ca = process->options.client_ca,
+		.certificate = process->tls.certificate,
+		.key = process->tls.key,
+		.cluster_key = process->tls.cluster_key,
+		.own_names = process->tls.names,
+		.client_ca = process->tls.client_ca,
 		.cluster = process->target.cluster,
 		.names = process->names,
 		.insecure = process->options.insecure,
@@ -257,7 +280,7 @@ static enum qr_error start(struct process *process)
 	daemon->config = process->target.config;
 	daemon->target = &process->target;
 	daemon->directory = process->claim.directory;
-	daemon->has_tls = process->options.certificate != NULL;
+	daemon->has_tls = process->tls.certificate != NULL;
 	daemon->gate = ctl_gate_create(daemon);
 	daemon->clients = ctl_clients_create();
 	daemon->receipts = ctl_receipts_create();
@@ -312,33 +335,31 @@ static enum ctl_exit serve(struct process *process)
 	}
 	if (!ctl_target_resolve_own(process->target.config, process->claim.node->node))
 		return refuse(QR_NOT_FOUND);
-	process->names = names_of(process);
+	choose_tls(process);
 	error = start(process);
 	if (error == QR_OK)
 		error = run(process);
 	stop(process);
-	free(process->names);
 	if (error != QR_OK)
 		return refuse(error);
 	(void)printf("quorate-controld: stopped\n");
 	return CTL_EXIT_OK;
 }
 
-static enum ctl_exit check(const struct process *process)
+static enum ctl_exit check(struct process *process)
 {
-	const struct ctl_daemon_options *options = &process->options;
-	const struct ctl_tls_paths paths = {options->certificate, options->key, options->client_ca};
 	struct ctl_tls_files *tls;
 
-	if (ctl_tls_files_watch(paths, &tls) != QR_OK)
+	choose_tls(process);
+	if (ctl_tls_files_watch(process->tls, &tls) != QR_OK)
 		return CTL_EXIT_USAGE;
-	if (tls != NULL) {
+	if (process->tls.certificate != NULL) {
 		(void)printf("quorate-controld: the certificate %s\n",
 			     ctl_units_expiry(ctl_tls_files_dates(tls).expiry_s,
 					      ctl_clock_wall_ms() / 1000)
 				     .text);
 	}
-	if (options->client_ca != NULL) {
+	if (tls != NULL && process->tls.client_ca != NULL) {
 		char *contents = ctl_client_ca_describe();
 
 		(void)printf("quorate-controld: for clients' certificates: %s\n", contents);
@@ -390,6 +411,8 @@ int main(int argc, char **argv)
 		result = refuse_claim(&process, error);
 	} else {
 		result = process.options.check ? check(&process) : serve(&process);
+		free(process.names);
+		free(process.own_names);
 		ctl_claim_drop(&process.claim);
 	}
 	ctl_target_fini(&process.target);

@@ -17,13 +17,15 @@ static const struct ctl_usage_item items[] = {
 	 "Where it keeps snapshots; default: the name of the node's data directory, followed by "
 	 "-control",
 	 AT(directory), NULL},
-	{"certificate", 0, "FILE", "PEM: serve HTTPS; with --key", AT(certificate), NULL},
+	{"certificate", 0, "FILE",
+	 "PEM: serve only HTTPS, with this certificate instead of the cluster's own; with --key",
+	 AT(certificate), NULL},
 	{"key", 0, "FILE", "PEM: the certificate's private key", AT(key), NULL},
 	{"client-ca", 0, "FILE",
 	 "PEM: the authorities of clients' certificates, and their revocation lists", AT(client_ca),
 	 NULL},
 	{"name", 0, "NAME[,...]",
-	 "Host names, besides the machine's own, under which the page accepts changes", AT(names),
+	 "Host names, besides the machine's own, for its certificate and for the page", AT(names),
 	 NULL},
 	{"insecure", 0, NULL,
 	 "Trust the network: credentials without TLS; changes by any caller unless the cluster is "
@@ -43,8 +45,6 @@ static void check(void *fields, const struct argp_state *state)
 
 	if ((options->certificate == NULL) != (options->key == NULL))
 		ctl_usage_refuse(state, "--certificate and --key belong together");
-	if (options->client_ca != NULL && options->certificate == NULL)
-		ctl_usage_refuse(state, "--client-ca needs TLS: add --certificate and --key");
 }
 
 void ctl_daemon_options_parse(int argc, char **argv, struct ctl_daemon_options *ret_options)

@@ -11,7 +11,7 @@
 #include "control/shared/base/usage.h"
 #include "control/shared/cluster/history.h"
 #include "control/shared/cluster/target.h"
-#include "control/shared/tls/files.h"
+#include "control/shared/tls/settings.h"
 
 #include "dataplane/client/internal/credentials.h"
 #include "dataplane/config/hosts.h"
@@ -112,8 +112,6 @@ static void check_options(void *fields, const struct argp_state *state)
 
 	if ((options->certificate == NULL) != (options->key == NULL))
 		ctl_usage_refuse(state, "--certificate and --key belong together");
-	if (options->client_ca != NULL && options->certificate == NULL)
-		ctl_usage_refuse(state, "--client-ca needs TLS: add --certificate and --key");
 }
 
 static void read_options(int argc, char **argv, struct options *options)
@@ -145,7 +143,7 @@ static void read_options(int argc, char **argv, struct options *options)
 		 "The longest transaction.timeout.ms of a producer, up to 7d; default: 1h",
 		 offsetof(struct options, transaction_max_ns), read_transaction_max},
 		{"certificate", 0, "FILE",
-		 "PEM: offer TLS; with --key. Both are read again when they change",
+		 "PEM: use this certificate instead of the cluster's own; with --key",
 		 offsetof(struct options, certificate), NULL},
 		{"key", 0, "FILE", "PEM: the certificate's private key",
 		 offsetof(struct options, key), NULL},
@@ -153,8 +151,8 @@ static void read_options(int argc, char **argv, struct options *options)
 		 "PEM: the authorities of clients' certificates, and their revocation lists",
 		 offsetof(struct options, client_ca), NULL},
 		{"ca", 0, "FILE",
-		 "PEM: also ask other machines' control daemons, by HTTPS, if this signs their "
-		 "certificates",
+		 "PEM: the authority of other machines' control daemons, unless it is the "
+		 "cluster's own",
 		 offsetof(struct options, policy.ca), NULL},
 		{"insecure", 0, NULL, "Trust the network: SASL without TLS",
 		 offsetof(struct options, policy.is_insecure), NULL},
@@ -343,7 +341,7 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 	char address[QR_ADDRESS_BYTES];
 	uint32_t count = 0;
 
-	if (is_secured || options->certificate != NULL)
+	if (is_secured || ctl_tls_files_dates(options->policy.tls).expiry_s != 0)
 		dp_keys_hide();
 	while (error == QR_OK && count < options->loop_count) {
 		loops[count] = (struct kafka_gateway){
@@ -380,16 +378,21 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *node,
 			 struct options *options)
 {
+	struct ctl_tls_paths tls = {options->certificate, options->key,
+				    .client_ca = options->client_ca};
 	enum qr_error error;
+	char *names;
 
 	if (!ctl_target_resolve_own(config, node->node))
 		return CTL_EXIT_FAILED;
 	prepare_process();
 	ctl_history_follow(config, node->node);
 	options->policy.is_secured = config->security_mode == SEAL_MODE_REQUIRED;
-	error = ctl_tls_files_watch(
-		(struct ctl_tls_paths){options->certificate, options->key, options->client_ca},
-		&options->policy.tls);
+	if (options->policy.ca == NULL && config->tls_ca[0] != '\0')
+		options->policy.ca = config->tls_ca;
+	tls.names = names = ctl_tls_settings_names(
+		config, node, options->policy.is_behind_nat || qr_ip_is_none(node->kafka.ip));
+	error = ctl_tls_files_watch(ctl_tls_settings_paths(config, tls), &options->policy.tls);
 	if (error == QR_OK)
 		error = serve(config, node, options);
 	if (error == QR_DENIED && !options->policy.is_secured) {
@@ -400,6 +403,7 @@ static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *
 		error = serve(config, node, options);
 	}
 	ctl_tls_files_close(options->policy.tls);
+	free(names);
 	return error == QR_OK ? CTL_EXIT_OK : (enum ctl_exit)dp_notify_exit_status(error);
 }
 

@@ -168,6 +168,13 @@ struct dp_config {
 	uint32_t ticket_life_ms;
 	char security_url[DP_CONFIG_DIRECTORY_MAX]; /* no '/' at its end; empty: none is given */
 
+	/* [tls]; each may be empty */
+	char tls_certificate[DP_CONFIG_DIRECTORY_MAX];
+	char tls_key[DP_CONFIG_DIRECTORY_MAX];
+	char tls_ca[DP_CONFIG_DIRECTORY_MAX];
+	char tls_client_ca[DP_CONFIG_DIRECTORY_MAX];
+	char tls_names[DP_CONFIG_DIRECTORY_MAX]; /* separated by commas */
+
 	/* [services] */
 	struct dp_networks services_allow;		  /* empty: the default */
 	char services_ca[DP_CONFIG_DIRECTORY_MAX];	  /* PEM file; empty: the system's alone */

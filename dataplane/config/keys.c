@@ -174,6 +174,20 @@ static const struct dp_config_key keys[] = {
 	{PROCESS("security", "url", TEXT, security_url), .fallback = "",
 	 .help = "the public address of the control daemons, which their tokens name as issuer"},
 
+	{PROCESS("tls", "names", TEXT, tls_names), .fallback = "",
+	 .help = "further host names and addresses of this machine's daemon and gateway, with "
+		 "commas between"},
+	{PROCESS("tls", "certificate", PATH, tls_certificate), .fallback = "",
+	 .help = "PEM file with their certificate chain; empty: the cluster issues one"},
+	{PROCESS("tls", "key", PATH, tls_key), .fallback = "",
+	 .help = "PEM file with that certificate's private key"},
+	{PROCESS("tls", "ca", PATH, tls_ca), .fallback = "",
+	 .help = "PEM file with the authority of such certificates, by which the gateway trusts "
+		 "other machines' daemons"},
+	{PROCESS("tls", "client_ca", PATH, tls_client_ca), .fallback = "",
+	 .help = "PEM file with the authorities of clients' certificates, and their revocation "
+		 "lists"},
+
 	{PROCESS("services", "allow", NETWORKS, services_allow),
 	 .help = "networks that the control daemons may connect to, to check and call services"},
 	{PROCESS("services", "ca", PATH, services_ca), .fallback = "",

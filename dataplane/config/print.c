@@ -39,6 +39,11 @@ size_t dp_config_print(const struct dp_config *config, char *text, size_t text_b
 		dp_put(&page, "\n[security]\n");
 		put_keys(&page, "security", config);
 	}
+	if (config->tls_names[0] != '\0' || config->tls_certificate[0] != '\0' ||
+	    config->tls_ca[0] != '\0' || config->tls_client_ca[0] != '\0') {
+		dp_put(&page, "\n[tls]\n");
+		put_keys(&page, "tls", config);
+	}
 	if (config->services_allow.count != 0 || config->services_ca[0] != '\0' ||
 	    config->services_directory[0] != '\0') {
 		dp_put(&page, "\n[services]\n");

@@ -1,5 +1,5 @@
 /*
- * [security]: where the key file is, and whether the issuer's address is one. Owns no state.
+ * [security] and [tls]: where the key file is, and whether the settings fit. Owns no state.
  */
 #include "dataplane/config/config.h"
 
@@ -58,5 +58,8 @@ enum qr_error dp_config_security_finish(struct dp_config *config,
 {
 	enum qr_error error = place_key(config, ret_problem);
 
+	if (error == QR_OK && (config->tls_certificate[0] == '\0') != (config->tls_key[0] == '\0'))
+		return dp_config_complain(ret_problem,
+					  "[tls] needs both certificate and key, or neither");
 	return error != QR_OK ? error : check_url(config->security_url, ret_problem);
 }

@@ -189,14 +189,16 @@ uint64_t dp_keys_stamp(const char *path)
 /* ---- writing ---- */
 
 /** A failure sets errno. */
-static bool fill(int fd, const struct stat *like, const struct seal_keyring *ring)
+static bool fill(int fd, const struct stat *like, const struct seal_keyring *ring,
+		 const char *comments)
 {
 	char text[SEAL_KEYRING_TEXT_MAX];
 	size_t size_bytes = seal_keyring_print(ring, text);
 	bool is_written;
 
 	errno = ENOSPC; /* for a short write */
-	is_written = write(fd, text, size_bytes) == (ssize_t)size_bytes;
+	is_written = write(fd, text, size_bytes) == (ssize_t)size_bytes &&
+		     dprintf(fd, "%s", comments) >= 0;
 	seal_wipe(text, sizeof(text));
 	if (is_written && geteuid() == 0 && like->st_uid != 0)
 		is_written = fchown(fd, like->st_uid, like->st_gid) == 0;
@@ -204,7 +206,8 @@ static bool fill(int fd, const struct stat *like, const struct seal_keyring *rin
 }
 
 /** @return 0, or errno. */
-static int put_into(int directory, const char *path, const struct seal_keyring *ring, bool replaces)
+static int put_into(int directory, const char *path, const struct seal_keyring *ring,
+		    const char *comments, bool replaces)
 {
 	struct dp_file file;
 	struct stat like;
@@ -213,11 +216,14 @@ static int put_into(int directory, const char *path, const struct seal_keyring *
 	    !dp_file_begin_secret(&file, path))
 		return errno;
 	file.must_be_new = !replaces;
-	return dp_file_end(&file, fill(file.fd, &like, ring)) && fsync(directory) == 0 ? 0 : errno;
+	return dp_file_end(&file, fill(file.fd, &like, ring, comments)) && fsync(directory) == 0
+		       ? 0
+		       : errno;
 }
 
 /** @return 0, or errno. */
-static int put(const char *path, const struct seal_keyring *ring, bool replaces)
+static int put(const char *path, const struct seal_keyring *ring, const char *comments,
+	       bool replaces)
 {
 	char copy[PATH_MAX];
 	int directory;
@@ -230,7 +236,7 @@ static int put(const char *path, const struct seal_keyring *ring, bool replaces)
 	directory = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (directory < 0)
 		return errno;
-	cause = put_into(directory, path, ring, replaces);
+	cause = put_into(directory, path, ring, comments, replaces);
 	(void)close(directory);
 	return cause;
 }
@@ -254,8 +260,14 @@ static enum qr_error explain_unwritten(const char *path, int cause, struct dp_ke
 enum qr_error dp_keys_store(const char *path, const struct seal_keyring *ring,
 			    struct dp_keys_problem *ret_problem)
 {
+	return dp_keys_store_with(path, ring, "", ret_problem);
+}
+
+enum qr_error dp_keys_store_with(const char *path, const struct seal_keyring *ring,
+				 const char *comments, struct dp_keys_problem *ret_problem)
+{
 	char real[PATH_MAX];
-	int cause = put(realpath(path, real) != NULL ? real : path, ring, true);
+	int cause = put(realpath(path, real) != NULL ? real : path, ring, comments, true);
 
 	return cause == 0 ? QR_OK : explain_unwritten(path, cause, ret_problem);
 }
@@ -272,7 +284,7 @@ enum qr_error dp_keys_create(const char *path, struct seal_keyring *ret_ring,
 	error = dp_keys_add(ret_ring);
 	if (error != QR_OK)
 		return explain_unusable(path, error, ret_problem);
-	cause = put(path, ret_ring, false);
+	cause = put(path, ret_ring, "", false);
 	if (cause == 0)
 		return QR_OK;
 	seal_wipe(ret_ring, sizeof(*ret_ring));

@@ -33,6 +33,10 @@ QR_MUST_USE enum qr_error dp_keys_load(const char *path, struct seal_keyring *re
  */
 QR_MUST_USE enum qr_error dp_keys_store(const char *path, const struct seal_keyring *ring,
 					struct dp_keys_problem *ret_problem);
+/** The same, with lines after the keys that each begin with '#' and end with a newline. */
+QR_MUST_USE enum qr_error dp_keys_store_with(const char *path, const struct seal_keyring *ring,
+					     const char *comments,
+					     struct dp_keys_problem *ret_problem);
 /**
  * Make the file, with one new key. Of several that try at once, one does.
  * Errors, which leave the ring empty: QR_STALE  it is there already, and stays as it is; those of

@@ -109,7 +109,7 @@ spec:
           image: &image quorate-dev
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
-          command: [quorate-controld, --node=$(NODE), --insecure, --behind-nat]
+          command: [quorate-controld, --node=$(NODE), --behind-nat]
           env: &env
             - name: NODE
               valueFrom:
@@ -119,6 +119,9 @@ spec:
                 fieldRef: {fieldPath: metadata.namespace}
             # A pod's own full name is in its /etc/hosts, so its start does not depend on DNS.
             - {name: DOMAIN, value: quorate.$(NAMESPACE).svc.cluster.local}
+            # The certificates must also have the names of the Service for clients.
+            - {name: SERVICE, value: quorate-client.$(NAMESPACE)}
+            - {name: QUORATE_TLS_NAMES, value: "quorate-client,$(SERVICE).svc,$(SERVICE).svc.cluster.local"}
             - {name: QUORATE_CONFIG, value: /config/quorate.ini}
             - {name: QUORATE_NODE_1_HOST, value: "quorate-1.$(DOMAIN):7100"}
             - {name: QUORATE_NODE_2_HOST, value: "quorate-2.$(DOMAIN):7100"}
@@ -150,7 +153,7 @@ spec:
           image: *image
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
-          command: [quorate-kafka, --node=$(NODE), --insecure, --loops=1]
+          command: [quorate-kafka, --node=$(NODE), --loops=1]
           env: *env
           securityContext: *rights
           volumeMounts: *mounts

@@ -1,13 +1,29 @@
 /*
  * Any bytes as the file of --client-ca. It is refused with a cause and a next step, or else every
- * block counts, and the authorities that remain read back.
+ * block counts, and the authorities that remain read back. As a key file, the bytes give
+ * endorsements that read back too.
  */
 #include "consensus/base/assert.h"
 #include "control/shared/tls/authorities.h"
+#include "control/shared/tls/authority.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+/* Signatures are slow, so only inputs with such a line get here. */
+static void read_endorsements(const uint8_t *data, size_t size_bytes)
+{
+	const struct seal_keyring ring = {.count = 1, .keys = {{.id = 1}}};
+	char *text = strndup((const char *)data, size_bytes);
+	char *lines = ctl_authority_endorse(&ring, text);
+	char *again = ctl_authority_endorse(&ring, lines);
+
+	QR_ASSERT(strcmp(lines, again) == 0);
+	free(again);
+	free(lines);
+	free(text);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
@@ -17,6 +33,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		ctl_authorities_parse((struct qr_span){data, size_bytes}, &problem);
 	struct ctl_authorities *again;
 
+	if (size_bytes != 0 &&
+	    memmem(data, size_bytes, "# endorsement", strlen("# endorsement")) != NULL)
+		read_endorsements(data, size_bytes);
 	if (parsed == NULL) {
 		QR_ASSERT(strstr(problem, ": ") != NULL);
 		free(problem);

@@ -114,10 +114,12 @@ def renewals(site):
 
 
 def refused_renewal(site):
-  """A refused file shows in the daemon's status, the metrics and the doctor. Its intact lists apply, but admit nobody"""
+  """A refused file makes the status unhealthy, and shows in the metrics and the doctor. Its intact lists apply, but admit nobody"""
   def expect_warnings(count):
     scrape = ("curl", "-sS", "--noproxy", "*", "--unix-socket", site.socket_path(), "http://localhost/metrics")
-    wait_for(lambda: str(site.local().ask("get", "/v1/status").json["warnings"]).count("CLIENT CA REFUSED") == count, 60, f"{count} warnings")
+    wait_for(lambda: str(site.local().ask("get", "/v1/status").json["problems"]).count("CLIENT CA REFUSED") == count, 60, f"{count} problems")
+    status = site.nodes.quorate("status", check=False)
+    equal((status.returncode, status.stdout.count(b"CLIENT CA REFUSED")), (3 if count else 0, count), "the status")
     wait_for(lambda: len(re.findall(rb"_client_ca_refused{.*} 1\n", run(*scrape))) == count, 60, "the metrics")
     equal(site.nodes.quorate("doctor", check=False).stdout.count(b"CLIENT CA REFUSED"), count, "the doctor's warnings")
 

@@ -177,7 +177,7 @@ def warnings_come_ahead(world):
 
 
 def sighup_ends_no_daemon(world):
-    """A node, and a control daemon without a certificate, continue after SIGHUP"""
+    """A node, and a control daemon with the cluster's own certificate, continue after SIGHUP"""
     world.daemons.stop(1)
     world.daemons.flags = ()
     world.daemons.start(1)

@@ -159,7 +159,7 @@ class Engine:
 
   def kcat(self, broker):
     password = (self.top / "secrets/password").read_text().strip()
-    return f"kcat -b {broker} -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username=dev -X sasl.password={password}"
+    return f"kcat -b {broker} -X security.protocol=SASL_SSL -X ssl.ca.location=ca.pem -X sasl.mechanism=PLAIN -X sasl.username=dev -X sasl.password={password}"
 
   def keep_running(self, script):
     process = self.stack.enter_context(self.user.start("sh", "-c", f"exec env QUORATE_CREDENTIALS=app.credentials {script}", outer=dev.NEIGHBOUR))
@@ -172,8 +172,11 @@ class Engine:
     self.feed = os.open(self.user.home / "feed", os.O_RDWR)
     self.keep_running(f"{quorate} append events --timeout {PATIENCE_S}s <feed")
 
+  def save_authority(self, container):
+    (self.user.home / "ca.pem").write_text(container.shell("quorate cluster ca"))
+
   def save_credentials(self, container):
-    text = container.shell("quorate client create app --role admin --write /tmp/app >&2; sed 's/^api.*/insecure = yes/' /tmp/app")
+    text = container.shell("quorate client create app --role admin --write /tmp/app >&2; cat /tmp/app")
     self.user.shell("install -m 600 /dev/null app.credentials")
     (self.user.home / "app.credentials").write_text(text)
 
@@ -190,7 +193,7 @@ class Engine:
     wanted = {node: f"{container.address}:7100" for node, container in self.containers.items()}
 
     def seen_by(node):
-      answer = self.user.shell(f'curl -s -H "Authorization: Bearer {self.token}" http://127.0.0.1:7{node}80/v1/status')
+      answer = self.user.shell(f'curl -s --cacert ca.pem -H "Authorization: Bearer {self.token}" https://127.0.0.1:7{node}80/v1/status')
       return {one["node"]: one["address"] for one in json.loads(answer).get("nodes", ()) if one["state"] == "up"}
 
     def brokers(address, **options):
@@ -210,6 +213,7 @@ def first_start(engine):
   engine.start({2: 5, 3: 6})
   engine.wait_healthy()
   engine.token = engine.containers[2].shell("quorate token create user:dev").strip()
+  engine.save_authority(engine.containers[2])
   engine.wait_agreed()
 
 

@@ -269,14 +269,18 @@ def in_a_container(user):
   """The image's command takes over an earlier cluster, and serves published ports and a second container, but only with credentials"""
   user.shell("echo earlier | quorate dev --fresh -- quorate append events")
   with container(user) as facts, published(9092, 9092), published(7180, 7180):
-    exchange(user, facts["kafka"], f"-X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username=dev -X sasl.password={facts['password']}")
+    login = f"-X sasl.mechanism=PLAIN -X sasl.username=dev -X sasl.password={facts['password']}"
+    user.shell("quorate cluster ca >ca.pem", outer=BROKER)
+    exchange(user, facts["kafka"], f"-X security.protocol=SASL_SSL -X ssl.ca.location=ca.pem {login}")
+    user.shell(f"kcat -b 172.17.0.2:9092 -L -m 2 -X security.protocol=SASL_PLAINTEXT {login}", outer=NEIGHBOUR, status=1)
     equal(user.shell("quorate read events", outer=BROKER), "earlier\n", "the log")
     user.shell("quorate token create user:dev >token; quorate client create app --role admin --write app.credentials; "
                f"QUORATE_CREDENTIALS=app.credentials append_and_read {facts['endpoints']} dev events 1", outer=BROKER)
     for host, outer in (("127.0.0.1", ()), ("172.17.0.2", NEIGHBOUR)):
-      curl = f"curl -s -o /dev/null -w '%{{http_code}} ' http://{host}:7180"
+      curl = f"curl -s -o /dev/null -w '%{{http_code}} ' --cacert ca.pem https://{host}:7180"
       statuses = user.shell(f'{curl}/; {curl}/v1/logs; {curl}/v1/logs/both -X DELETE; {curl}/v1/logs -H "Authorization: Bearer $(cat token)"', outer=outer)
       equal(statuses, "200 401 401 200 ", f"the statuses at {host}")
+      equal(user.shell(f'{curl.replace("https:", "http:")}/v1/logs -H "Authorization: Bearer $(cat token)"', outer=outer), "403 ", "a token without TLS")
       user.shell(f"kcat -b {host}:9092 -L -m 2", outer=outer, status=1)
   check("is secured" in user.run("quorate", "dev", "--open", "--", "true", status=1), "no cause for refusing --open")
 

@@ -179,12 +179,17 @@ def clients(engine):
   (engine.top / "secrets").mkdir()
   (engine.top / "secrets/password").write_text("long-enough-password")
   main.shell("quorate log create events; quorate log create steady --partitions 3; echo long-enough-password | quorate user create dev --role admin")
+  engine.save_authority(main)
   engine.save_credentials(main)
   engine.quorate = "quorate --cluster quorate --endpoints " + ",".join(f"{engine.host.format(node)}:7100" for node in NODES)
-  engine.start_clients(engine.quorate, f"{engine.containers[2].address}:{ports['kafka']}")
+  engine.start_clients(engine.quorate, f"{engine.host.format(2)}:{ports['kafka']}")
   engine.pass_record("first")
   engine.user.shell(f"{engine.quorate} read events", outer=dev.NEIGHBOUR, status=1)
   equal(engine.user.shell(f"curl -s -o /dev/null -w '%{{http_code}}' {main.address}:{ports['http']}/v1/logs"), "401", "the status without a token")
+  curl = "curl -s -o /dev/null -w '%{http_code} ' --cacert ca.pem -H " + f"'Authorization: Bearer {main.shell('quorate token create user:dev').strip()}'"
+  service = f"quorate-client.{NAMESPACE}.svc:{ports['http']}"
+  statuses = [engine.user.shell(f"{curl} --resolve {service}:{main.address} {scheme}://{service}/v1/logs") for scheme in ("http", "https")]
+  equal(statuses, ["403 ", "200 "], "the statuses of a token at the Service, without and with TLS")
 
 
 def rolling_update(engine):

@@ -20,6 +20,7 @@ struct ctl_api {
 	struct dp_daemons *daemons;
 	struct dp_daemons_cli cli;
 	json_t *addresses;		 /* of `daemons`, by number, as in addresses.h */
+	char *authority;		 /* for `cli`: it follows from the cluster's key; or NULL */
 	char source[DP_CONFIG_PATH_MAX]; /* the configuration that named them; or "" */
 	char cluster[WIRE_NAME_MAX + 1]; /* "": not known */
 	bool lacks_control_plane;	 /* according to that configuration */

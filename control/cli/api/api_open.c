@@ -15,7 +15,11 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/units.h"
+#include "control/shared/tls/authority.h"
 
+#include "dataplane/host/text.h"
+
+#include <fcntl.h>
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>
@@ -201,13 +205,16 @@ static enum ctl_exit take_file(struct ctl_api *api, const char *path, struct dp_
 
 /**
  * The configuration may be of another cluster than --api names, so its key is for its own daemons.
- * @param daemons  receives those. @return the key's file, to free; or NULL.
+ * @param daemons  receives those.
+ * @param ret_is_needed  they serve nobody without credentials.
+ * @return the key's file, to free; or NULL.
  */
-static char *find_key(const struct ctl_options *options, json_t *daemons)
+static char *find_key(const struct ctl_options *options, json_t *daemons, bool *ret_is_needed)
 {
 	struct dp_config *config;
 	char *key_file;
 
+	*ret_is_needed = options->key_file != NULL;
 	if (options->key_file != NULL) {
 		(void)ctl_addresses_add_list(daemons, options->api, NULL);
 		return ctl_heap_print("%s", options->key_file);
@@ -216,6 +223,7 @@ static char *find_key(const struct ctl_options *options, json_t *daemons)
 	if (config == NULL)
 		return NULL;
 	add_configured(daemons, config, NULL);
+	*ret_is_needed = config->security_mode == SEAL_MODE_REQUIRED;
 	key_file = ctl_heap_print("%s", config->security_key);
 	free(config);
 	return key_file;
@@ -230,6 +238,38 @@ static bool is_own_socket(const char *address)
 	return dp_daemon_is_socket(address) && stat(path, &info) == 0 && info.st_uid == geteuid();
 }
 
+static bool is_private(const char *address)
+{
+	struct dp_daemon_address place;
+	struct dp_reason unused;
+
+	return dp_daemon_parse(address, false, &place, &unused) == QR_OK && place.is_private;
+}
+
+/* A holder of the key knows the cluster's authority, so it reaches other machines over TLS. */
+static void use_own_tls(const struct ctl_options *options, struct ctl_api *api,
+			const json_t *key_daemons, const char *key_file)
+{
+	const char *list = options->api != NULL ? options->api : secure_getenv("QUORATE_API");
+
+	if (list != NULL && strstr(list, "http://") != NULL)
+		return;
+	for (size_t i = 0; i < json_array_size(api->addresses); i++) {
+		const char *address = json_string_value(json_array_get(api->addresses, i));
+		bool has_tls = strncmp(address, "https:", strlen("https:")) == 0;
+
+		if (ctl_addresses_find(key_daemons, address) == NULL ||
+		    (is_private(address) && !has_tls))
+			continue;
+		if (api->authority == NULL)
+			api->cli.authority = api->authority = ctl_authority_load(key_file);
+		if (api->authority == NULL)
+			return;
+		(void)json_array_set_new(api->addresses, i,
+					 json_sprintf("https%s", strstr(address, "://")));
+	}
+}
+
 /* ---- the client ---- */
 
 static enum ctl_exit start_client(const struct ctl_options *options, struct ctl_api *api,
@@ -237,11 +277,14 @@ static enum ctl_exit start_client(const struct ctl_options *options, struct ctl_
 {
 	bool uses_key = !options->is_anonymous && identity->credentials_file == NULL;
 	json_t *key_daemons = json_array();
-	char *key_file = uses_key ? find_key(options, key_daemons) : NULL;
+	bool needs_key = false;
+	char *key_file = uses_key ? find_key(options, key_daemons, &needs_key) : NULL;
 	struct dp_reason reason;
 	enum qr_error error;
 
 	identity->key_file = key_file;
+	if (needs_key && identity->credentials.ca == NULL)
+		use_own_tls(options, api, key_daemons, key_file);
 	error = dp_daemons_create(identity, api->cluster[0] != '\0' ? api->cluster : NULL,
 				  &api->cli, &api->daemons, &reason);
 	for (size_t i = 0; i < json_array_size(api->addresses) && error == QR_OK; i++) {
@@ -312,6 +355,7 @@ void ctl_api_close(struct ctl_api *api)
 		return;
 	dp_daemons_destroy(api->daemons);
 	json_decref(api->addresses);
+	free(api->authority);
 	free(api);
 }
 
@@ -325,55 +369,124 @@ enum ctl_exit ctl_api_find_credentials(struct ctl_options *options, char **ret_p
 	return result;
 }
 
-/* An answer over a Unix socket does not show that the ports' scheme was guessed correctly. */
-static bool has_unexpected_tls(struct ctl_options *options)
-{
-	const char *first = json_string_value(json_array_get(options->daemons->addresses, 0));
-	json_t *answer = NULL;
-	bool has_tls;
+/* ---- daemons for a new credentials file ---- */
 
-	if (first != NULL && dp_daemon_is_socket(first))
-		answer = ctl_api_peek(options, 0, "/v1/whoami");
-	has_tls = json_is_true(json_object_get(answer, "tls"));
-	json_decref(answer);
-	return has_tls;
-}
-
-/* Returns a new array. The sockets stay, because they work without trust in the certificate. */
-static json_t *with_tls(const json_t *addresses)
+/** Returns a new array, in which every URL has https. */
+static json_t *with_tls(const json_t *addresses, bool keeps_sockets)
 {
 	json_t *changed = json_array();
 
 	for (size_t i = 0; i < json_array_size(addresses); i++) {
 		const char *address = json_string_value(json_array_get(addresses, i));
 
-		ctl_json_append(changed, dp_daemon_is_socket(address)
-						 ? json_string_nocheck(address)
-						 : json_sprintf("https%s", strstr(address, "://")));
+		if (!dp_daemon_is_socket(address)) {
+			ctl_json_append(changed, json_sprintf("https%s", strstr(address, "://")));
+		} else if (keeps_sockets) {
+			ctl_json_append(changed, json_string_nocheck(address));
+		}
 	}
 	return changed;
 }
 
-bool ctl_api_name_daemons(struct ctl_options *options, struct dp_credentials *credentials)
+static bool are_all_local(const json_t *addresses)
 {
-	const char *given_ca = dp_daemons_identity(options->daemons->daemons)->credentials.ca;
-	char *ca = given_ca != NULL ? realpath(given_ca, NULL) : NULL;
-	bool lacks_ca = given_ca == NULL && has_unexpected_tls(options);
-	json_t *addresses = lacks_ca ? with_tls(options->daemons->addresses)
-				     : ctl_addresses_private(options->daemons->addresses);
+	for (size_t i = 0; i < json_array_size(addresses); i++) {
+		const char *address = json_string_value(json_array_get(addresses, i));
+
+		if (!is_private(address) || strncmp(address, "https:", strlen("https:")) == 0)
+			return false;
+	}
+	return true;
+}
+
+static bool file_contains(const char *path, const char *text)
+{
+	struct dp_text_file file;
+	bool contains;
+
+	if (dp_text_read(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK),
+			 DP_CREDENTIALS_FILE_MAX, &file) != QR_OK)
+		return false;
+	contains = strstr(file.text, text) != NULL;
+	dp_text_fini(&file);
+	return contains;
+}
+
+/* Other certificates may be in the way, such as a proxy's. This machine needs no TLS at all. */
+static bool needs_authority(const struct ctl_api *api, const char *ca, const char *authority)
+{
+	const char *first = json_string_value(json_array_get(api->addresses, 0));
+
+	if (authority[0] == '\0' || are_all_local(api->addresses))
+		return false;
+	if (ca != NULL)
+		return dp_http_is_inline_ca(ca) || file_contains(ca, authority);
+	return dp_daemon_is_socket(first) || api->cli.has_used_authority;
+}
+
+/* The file may go to a client outside a NAT. */
+static void add_advertised(json_t *addresses, const struct ctl_options *options)
+{
+	struct dp_config *config = ctl_target_peek_config(&options->target);
+
+	for (uint32_t i = 0; config != NULL && i < config->node_count; i++) {
+		const struct dp_node_config *node = &config->nodes[i];
+		struct wire_address at = node->advertise_control;
+
+		if (at.port == 0 && node->advertise.port != 0)
+			at = (struct wire_address){node->advertise.ip,
+						   wire_daemon_port(node->advertise.port)};
+		if (at.port != 0)
+			ctl_json_append(
+				addresses,
+				json_sprintf("https://%s", ctl_units_address(at.ip, at.port).text));
+	}
+	free(config);
+}
+
+static bool name_daemons(json_t *addresses, char *ca, struct dp_credentials *credentials)
+{
 	char *list = ctl_json_join(addresses, ",");
 	bool is_named = list[0] != '\0' && dp_credentials_set(credentials, "api", list) == QR_OK &&
 			dp_credentials_set(credentials, "ca", ca) == QR_OK;
 
 	if (!is_named) {
-		ctl_complain("credentials are not sent to another machine unencrypted: use https "
-			     "(--ca FILE), or 'ssh -L' and --api http://localhost:PORT");
-	} else if (lacks_ca) {
-		ctl_complain("the daemons use TLS: if a program's machine does not trust their "
-			     "certificate, add 'ca = FILE' to the credentials");
+		ctl_complain("credentials are not sent to another machine unencrypted: use --ca "
+			     "FILE, with the output of 'quorate cluster ca'");
 	}
 	json_decref(addresses);
 	free(list);
 	free(ca);
 	return is_named;
+}
+
+bool ctl_api_name_daemons(struct ctl_options *options, struct dp_credentials *credentials)
+{
+	const struct ctl_api *api = options->daemons;
+	const char *ca = dp_daemons_identity(api->daemons)->credentials.ca;
+	const char *first = json_string_value(json_array_get(api->addresses, 0));
+	/* An answer over a Unix socket does not show that the ports' scheme was guessed correctly. */
+	bool is_socket = first != NULL && dp_daemon_is_socket(first);
+	json_t *caller =
+		is_socket || !options->is_anonymous ? ctl_api_peek(options, 0, "/v1/whoami") : NULL;
+	const char *authority = ctl_json_word(caller, "authority");
+	json_t *addresses;
+	char *named_ca = NULL;
+
+	if (needs_authority(api, ca, authority)) {
+		addresses = with_tls(api->addresses, false);
+		if (api->source[0] != '\0')
+			add_advertised(addresses, options);
+		named_ca = ctl_credentials_inline_ca(authority);
+	} else if (ca == NULL && is_socket && json_is_true(json_object_get(caller, "tls"))) {
+		addresses = with_tls(api->addresses, true); /* sockets need no trust in it */
+		ctl_complain("the daemons use TLS: if a program's machine does not trust their "
+			     "certificate, add 'ca = FILE' to the credentials");
+	} else {
+		addresses = ctl_addresses_private(api->addresses);
+		if (ca != NULL)
+			named_ca = dp_http_is_inline_ca(ca) ? strdup(ca) : realpath(ca, NULL);
+	}
+	json_decref(caller);
+	return name_daemons(addresses, named_ca, credentials);
 }

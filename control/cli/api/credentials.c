@@ -100,6 +100,19 @@ bool ctl_credentials_write(const char *path, const struct dp_credentials *creden
 	return written;
 }
 
+char *ctl_credentials_inline_ca(const char *pem)
+{
+	char *line = ctl_heap_print("%s", "");
+
+	while (*pem != '\0') {
+		size_t length = strcspn(pem, "\n");
+
+		ctl_heap_add(&line, "%.*s\\n", (int)length, pem);
+		pem += length + (pem[length] == '\n');
+	}
+	return line;
+}
+
 int ctl_credentials_lock(const char *path)
 {
 	char *lock = ctl_heap_print("%s.lock", path);

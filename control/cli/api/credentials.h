@@ -19,6 +19,8 @@ enum qr_error ctl_credentials_renew(const char *path, struct dp_credentials *new
 char *ctl_credentials_subject(const char *cluster);
 /** Replace it in one step, with mode 0600. False: why not has been told. */
 bool ctl_credentials_write(const char *path, const struct dp_credentials *credentials);
+/** Certificates in PEM as one line, with \n for each line end: a value for `ca`. To free(). */
+char *ctl_credentials_inline_ca(const char *pem);
 /**
  * Wait until nobody else changes the file; its folders are made.
  * @return a descriptor, whose closing ends that; -1: why not has been told.

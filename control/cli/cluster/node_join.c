@@ -19,6 +19,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/units.h"
+#include "control/shared/tls/authority.h"
 #include "control/shared/token/invitation.h"
 #include "control/shared/token/secret.h"
 
@@ -56,7 +57,7 @@ static const char doc[] =
 	"and starts the units. Otherwise, and with --data, it writes them to DIRECTORY.\n\n"
 	"Without a code, the node hosts nothing at first. Run 'quorate node add HOST:PORT' on a "
 	"machine of the cluster beforehand. For a secured cluster, also copy its key file to "
-	"DIRECTORY/cluster.key; the daemon must then speak https.\n\n"
+	"DIRECTORY/cluster.key.\n\n"
 	"If the command is interrupted, repeat it. If you repeat it later with another --host or "
 	"--address, the node moves there.\n\n"
 	"Examples:\n"
@@ -327,13 +328,18 @@ static enum ctl_exit unpack(struct joining *joining, const char *text)
 		.text = "the answer is not from the cluster that issued the code"};
 	struct seal_keyring ring;
 	char *path = ctl_heap_print("%s/" JOIN_KEY, joining->arguments->own->data);
+	char *endorsements = NULL;
 	uint32_t line;
 	bool is_stored =
 		config != NULL &&
 		seal_keyring_read((struct qr_span){(const uint8_t *)keys, (size_t)(config - keys)},
-				  &ring, &line) == QR_OK &&
-		dp_keys_store(path, &ring, &problem) == QR_OK;
+				  &ring, &line) == QR_OK;
 
+	if (is_stored) {
+		endorsements = ctl_authority_endorse(&ring, keys);
+		is_stored = dp_keys_store_with(path, &ring, endorsements, &problem) == QR_OK;
+	}
+	free(endorsements);
 	seal_wipe(&ring, sizeof(ring));
 	free(path);
 	if (!is_stored) {

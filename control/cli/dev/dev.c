@@ -90,8 +90,8 @@ static bool await_leader(struct ctl_options *options)
 static bool start(struct ctl_dev_processes *processes, const struct ctl_dev_home *home)
 {
 	const char *config = home->config_path;
-	/* The servers have no certificate. A NULL here ends their arguments early. */
-	const char *without_tls = home->is_exposed ? "--insecure" : NULL;
+	const char *behind_nat = home->is_exposed ? "--behind-nat" : NULL; /* NULL ends the list */
+	const char *lets_all_change = home->password == NULL ? "--insecure" : NULL;
 	static const char *const numbers[CTL_DEV_NODES] = {"-n1", "-n2", "-n3"};
 	const uint32_t first = home->node != 0 ? home->node - 1u : 0;
 	const uint32_t end = home->node != 0 ? home->node : CTL_DEV_NODES;
@@ -105,8 +105,7 @@ static bool start(struct ctl_dev_processes *processes, const struct ctl_dev_home
 				       "--loops=1",
 				       "--auto-create",
 				       "--initial-rebalance-delay=0",
-				       without_tls,
-				       "--behind-nat",
+				       behind_nat,
 				       NULL};
 	bool is_started = ctl_dev_start_server(processes, "dataplane", nodes) &&
 			  ctl_dev_await_ready(processes);
@@ -116,8 +115,8 @@ static bool start(struct ctl_dev_processes *processes, const struct ctl_dev_home
 					      "-c",
 					      config,
 					      numbers[n],
-					      n == first ? without_tls : NULL,
-					      "--behind-nat",
+					      n == first ? behind_nat : NULL,
+					      lets_all_change,
 					      NULL};
 
 		is_started = ctl_dev_start_server(processes, "control", daemon);
@@ -126,13 +125,18 @@ static bool start(struct ctl_dev_processes *processes, const struct ctl_dev_home
 	       ctl_dev_await_ready(processes);
 }
 
+static bool needs_tls(const struct ctl_dev_home *home)
+{
+	return home->is_exposed && home->password != NULL;
+}
+
 /** All that a client needs. */
 static json_t *describe(const struct ctl_dev_home *home, const struct dp_config *config)
 {
 	const struct dp_node_config *first = &config->nodes[home->node != 0 ? home->node - 1 : 0];
-	char *page = ctl_heap_print("http://" CTL_DEV_LOOPBACK ":%u/",
-				    home->node != 0 ? wire_daemon_port(first->advertise.port)
-						    : first->control_port);
+	char *page = ctl_heap_print(
+		"%s://" CTL_DEV_LOOPBACK ":%u/", needs_tls(home) ? "https" : "http",
+		home->node != 0 ? wire_daemon_port(first->advertise.port) : first->control_port);
 	struct ctl_address_text kafka = ctl_units_address(first->kafka.ip, first->kafka.port);
 	char *endpoints = dp_config_endpoints(config);
 	json_t *facts;
@@ -216,16 +220,20 @@ static void print(json_t *facts, const struct ctl_dev_home *home, const char *fo
 	       ctl_json_word(facts, "cluster"), ctl_json_word(facts, "endpoints"),
 	       ctl_json_word(facts, "page"), ctl_json_word(facts, "kafka"));
 	if (home->password != NULL) {
-		printf(", with SASL_PLAINTEXT and PLAIN\n"
+		printf(", with %s and PLAIN\n"
 		       "  user      " USER ", for the page and for Kafka\n"
 		       "  password  %s\n",
+		       needs_tls(home) ? "SASL_SSL" : "SASL_PLAINTEXT",
 		       ctl_json_word(facts, "password"));
 	} else {
 		printf("\n  security  NONE: any client may read and change everything\n");
 	}
 	printf("  config    %s\n\n", ctl_json_word(facts, "config"));
-	if (home->is_exposed)
-		printf("The page and Kafka listen at all addresses, without TLS.\n\n");
+	if (home->is_exposed) {
+		printf("The page and Kafka listen at all addresses%s.\n\n",
+		       needs_tls(home) ? ". 'quorate cluster ca' prints their authority"
+				       : ", without TLS");
+	}
 	if (store_uring_refusal() != 0)
 		printf(STORE_THREADS_NOTICE ".\n\n");
 	if (strchr(program_invocation_name, '/') != NULL)
@@ -348,7 +356,7 @@ static const struct ctl_usage_item items[] = {
 	{"port", 0, "N", "of node 1; default 7100, or the next free one", CTL_AT_OWN(port),
 	 ctl_usage_number},
 	{"listen", 0, "ADDRESS",
-	 "0.0.0.0: serve the page and Kafka to other hosts too, without TLS; auto: only in a "
+	 "0.0.0.0: serve the page and Kafka to other hosts too; auto: only in a "
 	 "container with its own network; default 127.0.0.1",
 	 CTL_AT_OWN(listen), NULL},
 	{"advertise", 0, "HOST:PORT", "where Kafka's clients reach a forwarded port",

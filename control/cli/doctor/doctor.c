@@ -11,7 +11,6 @@
 #include "control/cli/watch/status_table.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
-#include "control/shared/base/labels.h"
 #include "control/shared/base/terminal.h"
 
 #include <stdlib.h>
@@ -151,31 +150,13 @@ static void print_cluster(const struct ctl_cluster *cluster)
 	ctl_findings_fini(&warnings);
 }
 
-/* Only a daemon knows this, for itself and its gateway. The local daemon is asked first. */
-static void print_refused_files(struct ctl_options *options)
-{
-	json_t *status = ctl_api_peek(options, 4 * PATIENCE, "/v1/status?brief=1");
-	json_t *warnings = json_object_get(status, "warnings");
-
-	for (size_t i = json_array_size(warnings); i-- > 0;) {
-		const char *text = json_string_value(json_array_get(warnings, i));
-
-		if (text == NULL || strstr(text, CTL_LABEL_CA_REFUSED) != text)
-			(void)json_array_remove(warnings, i);
-	}
-	ctl_status_print_texts(warnings, stdout, CTL_STYLE_WARN);
-	json_decref(status);
-}
-
 /* A machine is looked at before its first node is started, too: that nobody answers is no finding.
  */
 static void examine_cluster(struct ctl_options *options)
 {
 	options->timeout = PATIENCE;
-	if (ctl_options_judge(options) == CTL_EXIT_OK && !ctl_cluster_is_silent(options->cluster)) {
+	if (ctl_options_judge(options) == CTL_EXIT_OK && !ctl_cluster_is_silent(options->cluster))
 		print_cluster(options->cluster);
-		print_refused_files(options);
-	}
 }
 
 static enum ctl_exit check_machine(struct ctl_arguments *arguments)

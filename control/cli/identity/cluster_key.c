@@ -17,6 +17,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/tls/authority.h"
 
 #include "dataplane/keys/keys.h"
 
@@ -307,11 +308,16 @@ static enum ctl_exit await_daemons(const struct keys *keys)
 	return CTL_EXIT_UNHEALTHY;
 }
 
+/* After step 2 the old key endorses the new authority. That outlasts the old key in the file. */
 static enum ctl_exit store(const struct keys *keys, const char *what, uint32_t id)
 {
+	const char *path = keys->config->security_key;
+	char *endorsements = ctl_authority_endorse_file(&keys->ring, path);
 	struct dp_keys_problem problem;
+	enum qr_error error = dp_keys_store_with(path, &keys->ring, endorsements, &problem);
 
-	if (dp_keys_store(keys->config->security_key, &keys->ring, &problem) != QR_OK) {
+	free(endorsements);
+	if (error != QR_OK) {
 		ctl_complain("%s", problem.text);
 		return CTL_EXIT_FAILED;
 	}
@@ -352,6 +358,10 @@ static enum ctl_exit conclude(const struct keys *keys, enum ctl_exit result)
 	if (keys->config->control_nodes != 0) {
 		ctl_complain("a holder of the old key can still sign tokens: if it has leaked, or "
 			     "a machine has left, run 'quorate key rotate --drop'");
+		ctl_complain("clients keep working with an earlier authority for %u rotations, but "
+			     "a holder of the old key can pose as a server to them: give them that "
+			     "of 'quorate cluster ca'",
+			     CTL_ENDORSEMENTS_MAX);
 	}
 	return result;
 }

@@ -4,6 +4,7 @@
  */
 #include "control/cli/api/api.h"
 #include "control/cli/api/credentials.h"
+#include "control/cli/identity/kafka_properties.h"
 #include "control/cli/identity/thing.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
@@ -13,6 +14,10 @@
 #include <string.h>
 #include <unistd.h>
 
+struct own_arguments {
+	struct ctl_kafka_properties kafka;
+};
+
 static const char list_doc[] = "List the clients, and their roles."
 			       "\v"
 			       "Example:\n"
@@ -21,9 +26,14 @@ static const char list_doc[] = "List the clients, and their roles."
 static const char create_doc[] =
 	"Create a client for a program. Its secret is shown once, or written to a file."
 	"\v"
-	"The program finds the file of --write by QUORATE_CREDENTIALS.\n"
+	"The program finds the file of --write by QUORATE_CREDENTIALS. The file also names the "
+	"daemons and their authority, so it works on any machine.\n"
 	"\n"
-	"Example:\n"
+	"With --format, the file has all properties for a Kafka client instead. librdkafka also "
+	"needs FILE.pem in its working directory.\n"
+	"\n"
+	"Examples:\n"
+	"  quorate client create app --role writer --write app.properties --format librdkafka\n"
 	"  quorate client create shop --role writer --write shop.credentials\n"
 	"  QUORATE_CREDENTIALS=shop.credentials quorate append orders";
 
@@ -39,6 +49,8 @@ static const char delete_doc[] = "Delete a client. Its tokens and tickets end wi
 
 static const struct ctl_usage_item items[] = {
 	{"write", 0, "FILE", "put its credentials there, with mode 0600", CTL_AT(file), NULL},
+	{"format", 0, "KIND", "librdkafka or java: write properties for a Kafka client",
+	 CTL_AT_OWN(kafka.format), ctl_kafka_read_format},
 	{0},
 };
 
@@ -70,6 +82,12 @@ static bool gets_secret(const struct ctl_arguments *arguments)
 
 static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 {
+	bool is_for_kafka = arguments->own->kafka.format != CTL_KAFKA_NONE;
+
+	if (arguments->file == NULL && is_for_kafka) {
+		ctl_complain("--format needs a file: add --write FILE");
+		return CTL_EXIT_USAGE;
+	}
 	if (arguments->file == NULL)
 		return CTL_EXIT_OK;
 	if (!gets_secret(arguments)) {
@@ -77,17 +95,24 @@ static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 			     creates ? "a public client has none" : "use --new-secret");
 		return CTL_EXIT_USAGE;
 	}
-	return can_write(arguments->file, creates) ? CTL_EXIT_OK : CTL_EXIT_USAGE;
+	if (!can_write(arguments->file, creates))
+		return CTL_EXIT_USAGE;
+	return is_for_kafka ? ctl_kafka_properties_find(arguments->options, &arguments->own->kafka)
+			    : CTL_EXIT_OK;
 }
 
 static bool write_file(const struct ctl_arguments *arguments, const char *secret)
 {
 	struct dp_credentials credentials = {0};
-	bool is_written = ctl_api_name_daemons(arguments->options, &credentials) &&
-			  dp_credentials_set(&credentials, "client_id", arguments->name) == QR_OK &&
-			  dp_credentials_set(&credentials, "client_secret", secret) == QR_OK &&
-			  ctl_credentials_write(arguments->file, &credentials);
+	bool is_written;
 
+	if (arguments->own->kafka.format != CTL_KAFKA_NONE)
+		return ctl_kafka_properties_write(&arguments->own->kafka, arguments->file,
+						  arguments->name, secret);
+	is_written = ctl_api_name_daemons(arguments->options, &credentials) &&
+		     dp_credentials_set(&credentials, "client_id", arguments->name) == QR_OK &&
+		     dp_credentials_set(&credentials, "client_secret", secret) == QR_OK &&
+		     ctl_credentials_write(arguments->file, &credentials);
 	dp_credentials_fini(&credentials);
 	return is_written;
 }
@@ -107,7 +132,15 @@ static enum ctl_exit conclude(const struct ctl_arguments *arguments, json_t *ans
 			     arguments->name);
 		return CTL_EXIT_FAILED;
 	}
-	if (!arguments->options->json) {
+	if (!arguments->options->json && arguments->own->kafka.format != CTL_KAFKA_NONE) {
+		bool has_pem = arguments->own->kafka.format == CTL_KAFKA_LIBRDKAFKA &&
+			       arguments->own->kafka.authority[0] != '\0';
+
+		ctl_rows_say(
+			"%s has the properties for a Kafka client%s", arguments->file,
+			has_pem ? ", which needs the .pem file beside it in its working directory"
+				: "");
+	} else if (!arguments->options->json) {
 		ctl_rows_say(has_file ? "a program acts as this client with QUORATE_CREDENTIALS=%s"
 				      : "its secret, which is not shown again: %s",
 			     has_file ? arguments->file : secret);
@@ -131,4 +164,4 @@ static const struct ctl_row_column columns[] = {
 const struct ctl_thing_kind ctl_clients = {
 	.noun = "client", .columns = columns, .complete = complete, .conclude = conclude};
 
-CTL_THING_VERBS(client, ctl_clients, items, NULL);
+CTL_THING_VERBS(client, ctl_clients, items, NULL, CTL_OWNS());

@@ -44,6 +44,15 @@ static json_t *endpoints_json(const struct ctl_http_call *call)
 	return value;
 }
 
+static json_t *authority_json(const struct ctl_http_call *call)
+{
+	char *authority = ctl_http_authority(call->daemon->server);
+	json_t *value = authority != NULL ? json_string(authority) : json_null();
+
+	free(authority);
+	return value;
+}
+
 #define WHOAMI(X)                                                                                  \
 	X(TEXT, subject, "Null: an anonymous caller, which an unsecured cluster accepts",          \
 	  caller->via != CTL_VIA_NONE ? caller->subject : NULL, .none = true)                      \
@@ -54,6 +63,9 @@ static json_t *endpoints_json(const struct ctl_http_call *call)
 	  ctl_json_known(caller->expires_ms != 0, caller->expires_ms), .none = true)               \
 	X(TEXT, cluster, "", call->daemon->config->cluster)                                        \
 	X(FLAG, tls, "The daemon's port needs https", call->daemon->has_tls)                       \
+	X(TEXT, authority,                                                                         \
+	  "The cluster's own, in PEM; null: the daemon has no certificate from it",                \
+	  authority_json(call), .none = true)                                                      \
 	X(TEXT, endpoints, "Where clients reach the nodes, separated by commas",                   \
 	  endpoints_json(call))
 const struct ctl_resource ctl_api_whoami = CTL_RESOURCE("Whoami", WHOAMI);

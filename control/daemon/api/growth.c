@@ -12,6 +12,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/cluster/health.h"
 #include "control/shared/membership/report.h"
+#include "control/shared/tls/authority.h"
 #include "control/shared/token/invitation.h"
 #include "control/shared/token/secret.h"
 
@@ -128,13 +129,15 @@ static void welcome(const struct ctl_http_call *call, const struct seal_keyring 
 	char keys[SEAL_KEYRING_TEXT_MAX];
 	int keys_bytes = (int)seal_keyring_print(ring, keys);
 	char *config = ctl_api_config_for(call, node);
-	char *text = ctl_heap_print("%u\n%.*s\n%s", node, keys_bytes, keys, config);
+	char *endorsements = ctl_authority_endorse_file(ring, call->daemon->config->security_key);
+	char *text = ctl_heap_print("%u\n%.*s%s\n%s", node, keys_bytes, keys, endorsements, config);
 	char *sealed = ctl_invitation_seal(invitation, call->request->body, text);
 
 	call->answer->json = CTL_OBJECT(WELCOME);
 	call->answer->status = 201;
 	seal_wipe(keys, sizeof(keys));
 	ctl_secret_free(text);
+	free(endorsements);
 	free(config);
 	free(sealed);
 }

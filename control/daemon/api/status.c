@@ -7,13 +7,10 @@
 
 #include "control/daemon/archiver/archiver.h"
 #include "control/daemon/gate/gate.h"
-#include "control/shared/base/clock.h"
 #include "control/shared/base/json.h"
-#include "control/shared/base/labels.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/archive_findings.h"
 #include "control/shared/cluster/status_json.h"
-#include "control/shared/tls/client_ca.h"
 
 #include <stdlib.h>
 
@@ -94,18 +91,8 @@ static void add_archive_findings(json_t *status)
 	}
 }
 
-static void warn_of_client_ca(json_t *status, const char *server, qr_node node)
-{
-	ctl_json_append(
-		json_object_get(status, "warnings"),
-		json_sprintf("%s: the %s of node %u cannot use its file of --client-ca, "
-			     "and may admit revoked certificates; its output says what to correct",
-			     CTL_LABEL_CA_REFUSED, server, node));
-}
-
 void ctl_api_get_status(const struct ctl_http_call *call)
 {
-	const struct ctl_tally *tally = &call->daemon->tally;
 	const struct ctl_picture *picture = ctl_api_picture(call);
 	json_t *object;
 
@@ -115,11 +102,6 @@ void ctl_api_get_status(const struct ctl_http_call *call)
 				 ctl_http_flag(call->request, "brief"));
 	STATUS(CTL_SET);
 	add_archive_findings(object);
-	if (ctl_client_ca_is_refused())
-		warn_of_client_ca(object, "control daemon", call->daemon->node);
-	if (tally->gateway.client_ca_refused != 0 &&
-	    ctl_clock_now() < tally->gateway_heard_ns + CTL_GATEWAY_SILENT_NS)
-		warn_of_client_ca(object, "Kafka gateway", call->daemon->node);
 	ctl_watch_release(call->daemon->watch, picture);
 	call->answer->json = object;
 }

@@ -86,8 +86,8 @@ static bool is_confidential(const struct ctl_http_call *call)
 		return true;
 	return ctl_http_problem(
 		call->answer, 403, "not-confidential",
-		"treat the credentials that were sent as disclosed. Connect on the node itself or "
-		"through 'ssh -L', or start the daemon with a certificate for TLS",
+		"treat the credentials that were sent as disclosed. Use https, with the authority "
+		"that 'quorate cluster ca' prints",
 		"credentials are not accepted from %s without TLS", call->request->peer.name);
 }
 

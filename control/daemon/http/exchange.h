@@ -19,7 +19,9 @@
  */
 struct ctl_http_port {
 	struct ctl_http_server *server;
-	struct MHD_Daemon *daemon; /* NULL: there is no such port */
+	struct MHD_Daemon *daemon;	/* NULL: there is no such port */
+	struct MHD_Daemon *tls_daemon;	/* with a sorter: it gets the TLS connections */
+	struct ctl_http_sorter *sorter; /* NULL: `daemon` listens by itself */
 	int listener;
 	struct ctl_http_links links;
 };

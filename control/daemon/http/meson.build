@@ -17,4 +17,5 @@ ctl_http_sources = files(
   'query.c',
   'route.c',
   'server.c',
+  'sorter.c',
 )

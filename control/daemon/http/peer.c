@@ -56,6 +56,6 @@ void ctl_http_peer_name(const struct ctl_http_options *options, struct MHD_Conne
 		peer->unix_socket = true;
 	}
 	peer->uid = who.uid;
-	peer->tls = !peer->unix_socket && options->certificate != NULL;
+	peer->tls = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;
 	peer->confidential = peer->local || peer->tls || options->insecure;
 }

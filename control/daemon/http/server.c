@@ -5,6 +5,7 @@
 #include "control/daemon/http/duplex.h"
 #include "control/daemon/http/exchange.h"
 #include "control/daemon/http/listen.h"
+#include "control/daemon/http/sorter.h"
 
 #include "control/shared/base/clock.h"
 #include "control/shared/base/complain.h"
@@ -75,12 +76,9 @@ static void listen_to_library(void *context, const char *format, va_list argumen
  * libmicrohttpd cannot replace its certificate, so each new session gets credentials of its own
  * before its handshake.
  */
-static void give_certificate(struct ctl_http_server *server, struct MHD_Connection *connection,
+static void give_certificate(struct ctl_http_server *server, gnutls_session_t session,
 			     struct ctl_http_link *link)
 {
-	gnutls_session_t session =
-		MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION)
-			->tls_session;
 	struct ctl_certificate *certificate = ctl_tls_files_certificate(server->tls);
 
 	ctl_http_link_keep(link, certificate);
@@ -111,9 +109,15 @@ struct ctl_certificate_dates ctl_http_certificate_dates(struct ctl_http_server *
 	return ctl_tls_files_dates(server->tls);
 }
 
-static bool has_tls(const struct ctl_http_port *port)
+char *ctl_http_authority(struct ctl_http_server *server)
 {
-	return port != &port->server->local && port->server->options.certificate != NULL;
+	struct ctl_certificate *certificate = ctl_tls_files_certificate(server->tls);
+	char *authority = certificate != NULL && certificate->authority != NULL
+				  ? ctl_heap_print("%s", certificate->authority)
+				  : NULL;
+
+	ctl_certificate_release(certificate);
+	return authority;
 }
 
 /* ---- connections ---- */
@@ -124,12 +128,15 @@ static void notice_connection(void *context, struct MHD_Connection *connection,
 	struct ctl_http_port *port = context;
 
 	if (code == MHD_CONNECTION_NOTIFY_STARTED) {
+		const union MHD_ConnectionInfo *tls =
+			MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+
 		*socket_context = ctl_http_link_open(
 			&port->links,
 			MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
 				->connect_fd);
-		if (has_tls(port))
-			give_certificate(port->server, connection, *socket_context);
+		if (tls != NULL)
+			give_certificate(port->server, tls->tls_session, *socket_context);
 	} else {
 		ctl_http_link_close(&port->links, *socket_context);
 	}
@@ -137,26 +144,58 @@ static void notice_connection(void *context, struct MHD_Connection *connection,
 
 /* ---- start ---- */
 
-static struct MHD_Daemon *start_daemon(struct ctl_http_port *port)
+/** @param listener  -1: the port's sorter supplies the connections. */
+static struct MHD_Daemon *start_daemon(struct ctl_http_port *port, int listener, bool has_tls)
 {
 	const struct MHD_OptionItem tls[] = {
 		{MHD_OPTION_HTTPS_CERT_CALLBACK2, 0, __extension__(void *) refuse_handshake},
 		{MHD_OPTION_HTTPS_PRIORITIES, 0, "NORMAL:-VERS-ALL:+VERS-TLS1.3"},
 		{MHD_OPTION_END, 0, NULL},
 	};
+	const struct MHD_OptionItem listens[] = {{MHD_OPTION_LISTEN_SOCKET, listener, NULL},
+						 {MHD_OPTION_END, 0, NULL}};
 	const struct MHD_OptionItem none[] = {{MHD_OPTION_END, 0, NULL}};
 	unsigned flags = MHD_USE_THREAD_PER_CONNECTION | MHD_USE_INTERNAL_POLLING_THREAD |
-			 MHD_USE_POLL | MHD_USE_ITC | MHD_USE_ERROR_LOG;
+			 MHD_USE_POLL | MHD_USE_ITC | MHD_USE_ERROR_LOG |
+			 (listener < 0 ? MHD_USE_NO_LISTEN_SOCKET : 0);
 
 	/* No timeout of its own: link.c has better ones. */
 	return MHD_start_daemon(
-		flags | (has_tls(port) ? MHD_USE_TLS : 0), 0, NULL, NULL, ctl_http_exchange_take,
-		port, MHD_OPTION_EXTERNAL_LOGGER, listen_to_library, NULL, MHD_OPTION_LISTEN_SOCKET,
-		port->listener, MHD_OPTION_CONNECTION_LIMIT, port->links.max + CONNECTIONS_SPARE,
-		MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION,
-		notice_connection, port, MHD_OPTION_URI_LOG_CALLBACK, ctl_http_exchange_begin, port,
+		flags | (has_tls ? MHD_USE_TLS : 0), 0, NULL, NULL, ctl_http_exchange_take, port,
+		MHD_OPTION_EXTERNAL_LOGGER, listen_to_library, NULL, MHD_OPTION_ARRAY,
+		listener >= 0 ? listens : none, MHD_OPTION_CONNECTION_LIMIT,
+		port->links.max + CONNECTIONS_SPARE, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
+		CONNECTION_BYTES, MHD_OPTION_NOTIFY_CONNECTION, notice_connection, port,
+		MHD_OPTION_URI_LOG_CALLBACK, ctl_http_exchange_begin, port,
 		MHD_OPTION_NOTIFY_COMPLETED, ctl_http_exchange_end, port, MHD_OPTION_ARRAY,
-		has_tls(port) ? tls : none, MHD_OPTION_END);
+		has_tls ? tls : none, MHD_OPTION_END);
+}
+
+static void stop_daemons(struct ctl_http_port *port)
+{
+	if (port->tls_daemon != NULL)
+		MHD_stop_daemon(port->tls_daemon);
+	if (port->daemon != NULL)
+		MHD_stop_daemon(port->daemon);
+	port->daemon = port->tls_daemon = NULL;
+}
+
+static bool start_daemons(struct ctl_http_port *port)
+{
+	const struct ctl_http_server *server = port->server;
+	bool has_tls = port != &server->local && server->tls != NULL;
+
+	if (!has_tls || server->options.certificate != NULL) {
+		port->daemon = start_daemon(port, port->listener, has_tls);
+		return port->daemon != NULL;
+	}
+	port->daemon = start_daemon(port, -1, false);
+	port->tls_daemon = start_daemon(port, -1, true);
+	if (port->daemon != NULL && port->tls_daemon != NULL)
+		port->sorter = ctl_http_sorter_start(port);
+	if (port->sorter == NULL)
+		stop_daemons(port);
+	return port->sorter != NULL;
 }
 
 /* Takes the listener over. */
@@ -168,10 +207,12 @@ static enum qr_error open_port(struct ctl_http_server *server, struct ctl_http_p
 	port->links.max = server->options.connections_max;
 	port->links.timeout = (qr_ns)server->options.timeout_s * 1000000000;
 	if (ctl_http_links_start(&port->links) == QR_OK) {
+		bool is_started;
+
 		start_log = (struct ctl_text_line){.wanted = true};
-		port->daemon = start_daemon(port);
+		is_started = start_daemons(port);
 		start_log.wanted = false;
-		if (port->daemon != NULL)
+		if (is_started)
 			return QR_OK;
 		ctl_http_links_stop(&port->links);
 	}
@@ -245,9 +286,10 @@ enum qr_error ctl_http_start(const struct ctl_http_options *options,
 		server->options.connections_max = make_descriptors();
 	if (server->options.timeout_s == 0)
 		server->options.timeout_s = TIMEOUT_S;
-	error = ctl_tls_files_watch(
-		(struct ctl_tls_paths){options->certificate, options->key, options->client_ca},
-		&server->tls);
+	error = ctl_tls_files_watch((struct ctl_tls_paths){options->certificate, options->key,
+							   options->client_ca, options->cluster_key,
+							   options->own_names},
+				    &server->tls);
 	if (error == QR_OK && options->socket_path != NULL) {
 		server->socket_path = ctl_heap_print("%s", options->socket_path);
 		error = open_local(server);
@@ -287,15 +329,16 @@ void ctl_http_stop(struct ctl_http_server *server)
 	if (server->local.daemon != NULL)
 		(void)unlink(server->socket_path);
 	for (unsigned i = 0; i < PORTS; i++) {
-		if (ports[i]->daemon != NULL)
+		if (ports[i]->daemon != NULL && ports[i]->sorter == NULL)
 			(void)MHD_quiesce_daemon(ports[i]->daemon);
+		ctl_http_sorter_stop(ports[i]->sorter);
 	}
 	atomic_store_explicit(&server->ending, true, memory_order_relaxed);
 	for (unsigned i = 0; i < PORTS; i++) {
 		if (ports[i]->daemon == NULL)
 			continue;
 		ctl_http_links_drain(&ports[i]->links);
-		MHD_stop_daemon(ports[i]->daemon);
+		stop_daemons(ports[i]);
 		ctl_http_links_stop(&ports[i]->links);
 		(void)close(ports[i]->listener);
 	}

@@ -237,8 +237,10 @@ struct ctl_http_options {
 	struct qr_ip loopback;	 /* a second address with the same port; or none */
 	uint16_t port;		 /* 0: no TCP */
 	const char *socket_path; /* NULL: no Unix socket */
-	const char *certificate; /* PEM files; NULL: no TLS */
+	const char *certificate; /* PEM files; with them, the TCP ports serve only TLS */
 	const char *key;
+	const char *cluster_key;  /* without them, the ports also serve TLS by this file; or NULL */
+	const char *own_names;	  /* for that certificate, as in ctl_certificate_issue */
 	const char *client_ca;	  /* or NULL */
 	const char *cluster;	  /* whose daemon this is; NULL: nobody asks */
 	bool insecure;		  /* whoever reaches the port may change everything */
@@ -261,6 +263,8 @@ QR_MUST_USE enum qr_error ctl_http_start(const struct ctl_http_options *options,
 /** As ctl_tls_files_reload. */
 void ctl_http_reload_certificate(struct ctl_http_server *server);
 struct ctl_certificate_dates ctl_http_certificate_dates(struct ctl_http_server *server);
+/** The cluster's own authority in PEM, to free(); NULL: it has issued no certificate here. */
+char *ctl_http_authority(struct ctl_http_server *server);
 /** Whether other local users may connect to the Unix socket. At first not. One thread. */
 void ctl_http_share_socket(struct ctl_http_server *server, bool is_shared);
 /** Ends streams and waits for handlers. NULL is fine. */

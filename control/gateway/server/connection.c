@@ -280,7 +280,7 @@ static bool start_request(struct kafka_connection *connection)
 
 	if (frame.size_bytes > REQUEST_MAX_BYTES) {
 		kafka_connection_close(connection, "a request of over 100 MiB, or another protocol "
-						   "such as TLS, which needs --certificate");
+						   "such as TLS, which needs the cluster's key");
 		return false;
 	}
 	if (frame.size_bytes > KAFKA_SASL_FRAME_MAX_BYTES && kafka_sasl_is_stranger(connection)) {

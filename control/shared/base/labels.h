@@ -13,8 +13,6 @@
 /* The last one in a refusal precedes the next step. The control state stores both as one text. */
 #define CTL_LABEL_NEXT ": "
 
-#define CTL_LABEL_CA_REFUSED "CLIENT CA REFUSED" /* begins a warning in a daemon's status */
-
 #define CTL_LABEL_IDLE "nothing to do" /* begins the autopilot's text while all members serve */
 #define CTL_LABEL_DONE "done: "	       /* in the last text of a partition's change of members */
 #define CTL_LABEL_FILLING "bytes; "    /* begins the text of an operation that fills nodes */

@@ -115,13 +115,34 @@ static void find_expiring_certificates(const struct ctl_cluster *cluster,
 		uint64_t expiry_s = member->health.certificate_expiry_s;
 		uint64_t now_s = ctl_clock_wall_ms() / 1000;
 
-		if (!member->has_health || expiry_s == 0)
+		if (!member->has_health || expiry_s <= CTL_CA_REFUSED_MAX)
 			continue;
 		ctl_findings_add(findings,
 				 "CERTIFICATE %s: that of node %u's control daemon %s; renew its "
 				 "files",
 				 now_s > expiry_s ? "EXPIRED" : "EXPIRES", member->endpoint.node,
 				 ctl_units_expiry(expiry_s, now_s).text);
+	}
+}
+
+void ctl_exposure_find_refusals(const struct ctl_cluster *cluster, struct ctl_findings *problems)
+{
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		const struct ctl_member *member = &cluster->members[i];
+		uint64_t flags = member->has_health ? member->health.certificate_expiry_s : 0;
+
+		for (unsigned flag = CTL_CA_REFUSED_BY_DAEMON; flag <= CTL_CA_REFUSED_BY_GATEWAY;
+		     flag++) {
+			if (flags > CTL_CA_REFUSED_MAX || (flags & flag) == 0)
+				continue;
+			ctl_findings_add(problems,
+					 "CLIENT CA REFUSED: the %s of node %u cannot use its file "
+					 "of clients' authorities, and may admit revoked "
+					 "certificates; its output says what to correct",
+					 flag == CTL_CA_REFUSED_BY_DAEMON ? "control daemon"
+									  : "Kafka gateway",
+					 member->endpoint.node);
+		}
 	}
 }
 

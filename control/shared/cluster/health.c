@@ -7,6 +7,7 @@
 #include "control/shared/base/json.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/exposure.h"
 #include "control/shared/cluster/upgrade.h"
 #include "control/shared/cluster/verdict.h"
 #include "control/shared/cluster/waiting.h"
@@ -870,4 +871,5 @@ void ctl_health_problems(const struct ctl_cluster *cluster, struct ctl_findings 
 	if (judges_links)
 		ctl_health_find_followers(cluster, ret_findings);
 	ctl_health_find_reported(cluster, ret_findings);
+	ctl_exposure_find_refusals(cluster, ret_findings);
 }

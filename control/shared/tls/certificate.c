@@ -1,11 +1,12 @@
 /*
- * Loading a certificate with GnuTLS, which also checks that the key belongs to it. A certificate
+ * Issuing or loading a certificate with GnuTLS, which also checks that the key belongs to it. A certificate
  * owns its credentials.
  */
 #include "control/shared/tls/certificate.h"
 
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/tls/authority.h"
 #include "control/shared/tls/client_ca.h"
 
 #include <errno.h>
@@ -84,6 +85,22 @@ enum qr_error ctl_certificate_load(const char *chain_path, const char *key_path,
 	return QR_OK;
 }
 
+struct ctl_certificate *ctl_certificate_issue(const char *key_file, const char *names)
+{
+	struct ctl_certificate *certificate = ctl_heap_take(1, sizeof(*certificate));
+
+	certificate->references = 1;
+	if (gnutls_certificate_allocate_credentials(&certificate->credentials) >= 0)
+		certificate->authority =
+			ctl_authority_issue(key_file, names, certificate->credentials);
+	if (certificate->authority == NULL || read_dates(certificate) < 0) {
+		ctl_certificate_release(certificate);
+		return NULL;
+	}
+	ctl_client_ca_announce(certificate->credentials);
+	return certificate;
+}
+
 struct ctl_certificate *ctl_certificate_hold(struct ctl_certificate *certificate)
 {
 	certificate->references++;
@@ -96,5 +113,6 @@ void ctl_certificate_release(struct ctl_certificate *certificate)
 		return;
 	if (certificate->credentials != NULL)
 		gnutls_certificate_free_credentials(certificate->credentials);
+	free(certificate->authority);
 	free(certificate);
 }

@@ -21,7 +21,8 @@ struct ctl_certificate_dates {
 struct ctl_certificate {
 	gnutls_certificate_credentials_t credentials;
 	struct ctl_certificate_dates dates;
-	bool was_valid; /* the server's own certificate was within its dates when it was loaded */
+	char *authority; /* the cluster's own, in PEM, if that has issued it; or NULL */
+	bool was_valid;	 /* the server's own certificate was within its dates when it was loaded */
 	_Atomic unsigned references;
 };
 
@@ -32,6 +33,12 @@ struct ctl_certificate {
  */
 QR_MUST_USE enum qr_error ctl_certificate_load(const char *chain_path, const char *key_path,
 					       struct ctl_certificate **ret_certificate);
+/**
+ * Have the cluster's authority issue a certificate. The caller gets the first reference.
+ * @param names  host names and addresses, separated by commas.
+ * Returns NULL if the key file is unusable, which the server's other parts report.
+ */
+struct ctl_certificate *ctl_certificate_issue(const char *key_file, const char *names);
 /** Take another reference. @return `certificate`. */
 struct ctl_certificate *ctl_certificate_hold(struct ctl_certificate *certificate);
 /** Give up a reference. NULL is fine. */

@@ -21,6 +21,7 @@
 #define REST_NS ((qr_ns)1000000000)
 #define LOOK_NS (REST_NS / 4)
 #define RETRY_NS (10 * REST_NS) /* a new certificate may not be valid yet */
+#define REISSUE_MS ((uint64_t)86400 * 1000)
 
 /** One file, or a certificate with its key. */
 struct source {
@@ -32,7 +33,9 @@ struct source {
 struct ctl_tls_files {
 	struct ctl_thread thread; /* its lock guards `certificate` */
 	struct ctl_certificate *certificate;
-	struct source own;
+	struct source own;  /* the certificate with its key, or else the cluster's key */
+	const char *names;  /* NULL: the certificate is the operator's */
+	uint64_t issued_ms; /* of the last attempt, since 1970 */
 	struct source authorities;
 	atomic_bool must_reload;
 };
@@ -91,6 +94,34 @@ static bool renew_authorities(struct source *source)
 	return true;
 }
 
+/** Returns the previous one. */
+static struct ctl_certificate *install(struct ctl_tls_files *files, struct ctl_certificate *next)
+{
+	struct ctl_certificate *previous;
+
+	(void)pthread_mutex_lock(&files->thread.lock);
+	previous = files->certificate;
+	files->certificate = next;
+	(void)pthread_mutex_unlock(&files->thread.lock);
+	files->own.due_ns = UINT64_MAX;
+	return previous;
+}
+
+/* The key file is replaced in one step, so it needs no rest. The clock may leap either way. */
+static void reissue_if_due(struct ctl_tls_files *files, bool is_forced)
+{
+	uint64_t now_ms = ctl_clock_wall_ms();
+	bool is_old = now_ms - files->issued_ms >= REISSUE_MS;
+	struct ctl_certificate *issued;
+
+	if (!is_due(&files->own, has_changed(&files->own) || is_forced || is_old))
+		return;
+	files->issued_ms = now_ms;
+	issued = ctl_certificate_issue(files->own.paths[0], files->names);
+	if (issued != NULL)
+		ctl_certificate_release(install(files, issued));
+}
+
 static void renew_certificate(struct ctl_tls_files *files)
 {
 	const char *path = files->own.paths[0];
@@ -110,11 +141,7 @@ static void renew_certificate(struct ctl_tls_files *files)
 				     ? "has expired"
 				     : "is not valid yet");
 	} else if (!has_changed(&files->own)) {
-		(void)pthread_mutex_lock(&files->thread.lock);
-		unused = files->certificate;
-		files->certificate = loaded;
-		(void)pthread_mutex_unlock(&files->thread.lock);
-		files->own.due_ns = UINT64_MAX;
+		unused = install(files, loaded);
 		ctl_complain("reloaded %s, which %s", path, expiry.text);
 	}
 	ctl_certificate_release(unused);
@@ -132,8 +159,11 @@ static void *run(void *context)
 		if (is_due(&files->authorities, is_forced) &&
 		    renew_authorities(&files->authorities))
 			files->own.due_ns = qr_earlier(files->own.due_ns, ctl_clock_now());
-		if (is_due(&files->own, is_forced))
+		if (files->names != NULL) {
+			reissue_if_due(files, is_forced);
+		} else if (is_due(&files->own, is_forced)) {
 			renew_certificate(files);
+		}
 	}
 	return NULL;
 }
@@ -150,7 +180,12 @@ static enum qr_error load(struct ctl_tls_files *files)
 		ctl_client_ca_replace(loaded);
 	}
 	files->own.stamp = stamp_of(&files->own);
-	return ctl_certificate_load(files->own.paths[0], files->own.paths[1], &files->certificate);
+	if (files->names == NULL)
+		return ctl_certificate_load(files->own.paths[0], files->own.paths[1],
+					    &files->certificate);
+	files->certificate = ctl_certificate_issue(files->own.paths[0], files->names);
+	files->issued_ms = files->certificate != NULL ? ctl_clock_wall_ms() : 0;
+	return QR_OK;
 }
 
 enum qr_error ctl_tls_files_watch(struct ctl_tls_paths paths, struct ctl_tls_files **ret_files)
@@ -158,12 +193,16 @@ enum qr_error ctl_tls_files_watch(struct ctl_tls_paths paths, struct ctl_tls_fil
 	struct ctl_tls_files *files;
 	enum qr_error error;
 
-	if (paths.certificate == NULL) {
+	if (paths.certificate == NULL && paths.cluster_key == NULL) {
 		*ret_files = NULL;
 		return QR_OK;
 	}
 	files = ctl_heap_take(1, sizeof(*files));
 	files->own = (struct source){{paths.certificate, paths.key}, .due_ns = UINT64_MAX};
+	if (paths.certificate == NULL) {
+		files->own.paths[0] = paths.cluster_key;
+		files->names = paths.names;
+	}
 	files->authorities = (struct source){{paths.client_ca}, .due_ns = UINT64_MAX};
 	error = load(files);
 	if (error == QR_OK && !ctl_thread_start(&files->thread, run, files)) {
@@ -200,7 +239,7 @@ struct ctl_certificate *ctl_tls_files_certificate(struct ctl_tls_files *files)
 	if (files == NULL)
 		return NULL;
 	(void)pthread_mutex_lock(&files->thread.lock);
-	certificate = ctl_certificate_hold(files->certificate);
+	certificate = files->certificate != NULL ? ctl_certificate_hold(files->certificate) : NULL;
 	(void)pthread_mutex_unlock(&files->thread.lock);
 	return certificate;
 }

@@ -28,11 +28,11 @@ static void give_handle_back(struct dp_daemons *daemons, CURL *handle)
 		dp_curl.easy_cleanup(handle);
 }
 
-enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *attempt)
+static enum qr_error send_trusting(struct dp_daemons *daemons, struct dp_attempt *attempt,
+				   const char *ca)
 {
-	const struct dp_http_target target = {.url = attempt->place.url,
-					      .socket_path = attempt->place.socket_path,
-					      .ca = attempt->credentials.ca};
+	const struct dp_http_target target = {
+		.url = attempt->place.url, .socket_path = attempt->place.socket_path, .ca = ca};
 	struct dp_exchange exchange = {.handle = take_handle(daemons),
 				       .request = attempt->request,
 				       .result = &attempt->result,
@@ -55,4 +55,20 @@ enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *att
 		give_handle_back(daemons, exchange.handle);
 	dp_exchange_fini(&exchange);
 	return error;
+}
+
+/* A daemon may have the operator's certificate instead. A refused handshake has sent nothing. */
+enum qr_error dp_daemons_send(struct dp_daemons *daemons, struct dp_attempt *attempt)
+{
+	struct dp_daemons_cli *cli = daemons->cli;
+
+	if (cli != NULL && cli->authority != NULL &&
+	    strncmp(attempt->place.url, "https:", strlen("https:")) == 0) {
+		enum qr_error error = send_trusting(daemons, attempt, cli->authority);
+
+		cli->has_used_authority |= attempt->result.was_sent;
+		if (!attempt->result.is_untrusted)
+			return error;
+	}
+	return send_trusting(daemons, attempt, attempt->credentials.ca);
 }

@@ -2,16 +2,20 @@
 #include "dataplane/client/http/exchange.h"
 
 #include "consensus/base/address.h"
+#include "consensus/base/assert.h"
 #include "consensus/base/verify_result.h"
 #include "dataplane/client/internal/call.h"
 #include "dataplane/host/clock.h"
 
 #include <inttypes.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #define RESPONSE_MAX ((size_t)64 << 20)
 #define RETRY_AFTER_MAX_S 3600
 #define CONNECT_MS 1000L
+#define PEM_START "-----BEGIN "
 
 static size_t response_max(const struct dp_request *request)
 {
@@ -78,9 +82,54 @@ void dp_exchange_add_header(struct dp_exchange *exchange, const char *start, con
 		exchange->headers = longer;
 }
 
-static bool set_target(CURL *handle, const struct dp_http_target *target,
-		       const struct dp_bytes *path)
+bool dp_http_is_inline_ca(const char *ca)
 {
+	return strncmp(ca, PEM_START, strlen(PEM_START)) == 0;
+}
+
+/* libcurl with GnuTLS, or before 7.77, reads authorities only from a file. */
+static bool set_ca_in_memory(struct dp_exchange *exchange, const struct dp_bytes *pem)
+{
+	int fd = memfd_create("authorities", MFD_CLOEXEC);
+	char path[32];
+
+	QR_ASSERT(exchange->authorities == NULL);
+	exchange->authorities = fd >= 0 ? fdopen(fd, "w") : NULL;
+	if (exchange->authorities == NULL) {
+		if (fd >= 0)
+			(void)close(fd);
+		return false;
+	}
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	return fputs(pem->data, exchange->authorities) >= 0 && fflush(exchange->authorities) == 0 &&
+	       DP_CURL_SET(exchange->handle, CAINFO, path);
+}
+
+static bool set_ca(struct dp_exchange *exchange, const char *ca)
+{
+	struct dp_bytes pem = {0};
+	struct curl_blob blob;
+	bool is_set;
+
+	if (!dp_http_is_inline_ca(ca))
+		return DP_CURL_SET(exchange->handle, CAINFO, ca);
+	for (const char *end; (end = strstr(ca, "\\n")) != NULL; ca = end + strlen("\\n")) {
+		(void)dp_bytes_add(&pem, ca, (size_t)(end - ca));
+		dp_bytes_add_text(&pem, "\n");
+	}
+	dp_bytes_add_text(&pem, ca);
+	blob = (struct curl_blob){pem.data, pem.size_bytes, CURL_BLOB_COPY};
+	is_set = !pem.is_short && DP_CURL_SET(exchange->handle, CAINFO, NULL) &&
+		 (DP_CURL_SET(exchange->handle, CAINFO_BLOB, &blob) ||
+		  set_ca_in_memory(exchange, &pem));
+	dp_bytes_fini(&pem);
+	return is_set;
+}
+
+static bool set_target(struct dp_exchange *exchange, const struct dp_http_target *target)
+{
+	const struct dp_bytes *path = exchange->request->path;
+	CURL *handle = exchange->handle;
 	long connect_ms = target->connect_ns != 0 ? (long)(target->connect_ns / QR_MS) : CONNECT_MS;
 	struct dp_bytes url = {0};
 	bool is_set;
@@ -94,7 +143,7 @@ static bool set_target(CURL *handle, const struct dp_http_target *target,
 		(void)DP_CURL_SET(handle, CAPATH, NULL);
 	(void)DP_CURL_SET(handle, CA_CACHE_TIMEOUT, 0L); /* else a new file counts after a day */
 	(void)DP_CURL_SET(handle, PROTOCOLS_STR, "http,https");
-	return is_set && (target->ca == NULL || DP_CURL_SET(handle, CAINFO, target->ca)) &&
+	return is_set && (target->ca == NULL || set_ca(exchange, target->ca)) &&
 	       DP_CURL_SET(handle, PATH_AS_IS, (long)(path != NULL)) &&
 	       DP_CURL_SET(handle, UNIX_SOCKET_PATH, target->socket_path) &&
 	       DP_CURL_SET(handle, PROXY, "") && DP_CURL_SET(handle, NOSIGNAL, 1L) &&
@@ -132,7 +181,7 @@ bool dp_exchange_begin(struct dp_exchange *exchange, const struct dp_http_target
 	bool is_set = true;
 
 	add_headers(exchange);
-	if (handle == NULL || exchange->is_short || !set_target(handle, target, request->path))
+	if (handle == NULL || exchange->is_short || !set_target(exchange, target))
 		return false;
 	if (request->body != NULL) {
 		is_set =
@@ -256,6 +305,8 @@ void dp_exchange_fini(struct dp_exchange *exchange)
 	for (struct curl_slist *line = exchange->headers; line != NULL; line = line->next)
 		explicit_bzero(line->data, strlen(line->data));
 	dp_curl.slist_free_all(exchange->headers);
+	if (exchange->authorities != NULL)
+		(void)fclose(exchange->authorities);
 	dp_curl.slist_free_all(exchange->connect_to);
 }
 

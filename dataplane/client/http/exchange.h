@@ -8,6 +8,8 @@
 #include "consensus/base/ip.h"
 #include "dataplane/client/http/response.h"
 
+#include <stdio.h>
+
 /** The owner sets the first four members, and zeroes the rest. It must not move afterwards. */
 struct dp_exchange {
 	CURL *handle; /* NULL fails as a lack of memory */
@@ -17,7 +19,8 @@ struct dp_exchange {
 
 	struct curl_slist *headers;
 	struct curl_slist *connect_to;
-	bool is_short; /* of memory for a header */
+	FILE *authorities; /* in memory, for a libcurl that takes them only from a file; or NULL */
+	bool is_short;	   /* of memory for a header */
 };
 
 /** Before dp_exchange_begin: add the header that these two texts form, unless `value` is NULL. */

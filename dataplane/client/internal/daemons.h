@@ -25,6 +25,8 @@ struct dp_daemons_cli {
 			    struct quorate_response *response);
 	/* Sleeps until then. Returns true at once if a signal has asked the command to end. */
 	bool (*wait_until)(qr_ns until_ns);
+	const char *authority;	   /* the cluster's own, in PEM, trusted besides `ca`; or NULL */
+	bool has_used_authority;   /* it has vouched for a daemon */
 	bool are_beside_nodes;	   /* the addresses follow from the nodes' endpoints */
 	struct dp_reason withheld; /* why a secret was not sent; or "" */
 };

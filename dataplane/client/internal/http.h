@@ -97,6 +97,9 @@ struct dp_daemons_result {
 	bool is_of_token;  /* the request for a token failed, and the above describe that */
 };
 
+/** True if `ca` holds certificates in PEM, perhaps with \n for each line end, and is no path. */
+bool dp_http_is_inline_ca(const char *ca);
+
 /** Where a request goes. It goes only there: no proxy applies, and no redirection is followed. */
 struct dp_http_target {
 	const char *url;

@@ -2,7 +2,8 @@
  * Each call has a client of its own, and so shares nothing with other threads.
  *
  * A call may carry a password, and its answer grants rights. So it goes only to this user's Unix
- * sockets, the own node's first, and over TLS to the daemons that `ca` vouches for.
+ * sockets, the own node's first, and over TLS to the daemons that the cluster's authority or `ca`
+ * vouches for.
  */
 #include "control/gateway/server/security/daemon.h"
 
@@ -58,10 +59,11 @@ static void add_socket(struct dp_daemons *daemons, const struct dp_config *confi
 	free(path);
 }
 
-static void add_daemons(struct dp_daemons *daemons, const struct kafka_gateway *gateway)
+static void add_daemons(struct dp_daemons *daemons, const struct kafka_gateway *gateway,
+			bool has_authority)
 {
 	const struct dp_config *config = gateway->config;
-	char *list = gateway->policy.ca != NULL ? dp_config_daemons(config) : NULL;
+	char *list = has_authority || gateway->policy.ca != NULL ? dp_config_daemons(config) : NULL;
 	struct dp_reason unused;
 
 	add_socket(daemons, config, gateway->brokers.self);
@@ -103,7 +105,10 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 {
 	const struct dp_identity identity = {.key_file = gateway->config->security_key,
 					     .credentials.ca = (char *)gateway->policy.ca};
-	struct dp_daemons_cli hooks = {.perform = perform, .wait_until = never_interrupt};
+	struct ctl_certificate *own = ctl_tls_files_certificate(gateway->policy.tls);
+	struct dp_daemons_cli hooks = {.perform = perform,
+				       .wait_until = never_interrupt,
+				       .authority = own != NULL ? own->authority : NULL};
 	struct kafka_daemon_answer answer = {
 		.refusal = {.text = "no control daemon answers: start quorate-controld beside the "
 				    "gateway, as the same user"}};
@@ -119,7 +124,7 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 			      &answer.refusal) == QR_OK) {
 		struct dp_daemons_result result;
 
-		add_daemons(daemons, gateway);
+		add_daemons(daemons, gateway, hooks.authority != NULL);
 		result = dp_daemons_run(daemons, &request);
 		take_result(&result, &answer);
 		dp_response_fini(&result.response);
@@ -132,6 +137,7 @@ static struct kafka_daemon_answer run(const struct kafka_gateway *gateway,
 						   : "the client has closed its connection");
 	}
 	dp_daemons_destroy(daemons);
+	ctl_certificate_release(own);
 	if (text != NULL)
 		explicit_bzero(text, request.body_bytes);
 	free(text);

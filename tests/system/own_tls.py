@@ -1,0 +1,177 @@
+#!/usr/bin/python3
+"""The cluster's own TLS, for a client on another machine: a second network namespace."""
+
+import contextlib
+import ctypes.util
+import glob
+import json
+import os
+import shutil
+import socket
+import ssl
+import subprocess
+from pathlib import Path
+
+import dev
+import gateways
+import tap
+from cluster import Daemons, wait_for
+from tap import check, equal
+
+HOST = "172.17.0.1"
+PATIENCE_S = 60
+# Of the key 00..00 01. Clients store this certificate, so its key must stay the same in every release.
+KNOWN_KEY = f"{1:064x}"
+KNOWN_SHA256 = "2bce4fd82d26292977d1216fcfb8d173b35faf1384a02a92db6fe3ded5d6df90"
+
+
+class Gateways(gateways.Gateways):
+  def host(self, _):
+    return HOST
+
+  def wait_agreed(self):
+    """There is only one."""
+
+
+class Site:
+  def __init__(self, nodes):
+    self.nodes, self.folder = nodes, Path(nodes.directory, "client")
+    self.kafka, self.daemons = Gateways(nodes, loops=1), Daemons(nodes)
+    self.api = f"{HOST}:{nodes.ports + 80}"
+    self.folder.mkdir()
+
+  def here(self, line, **options):
+    return self.nodes.quorate(*line.split(), cwd=self.folder, text=True, **options).stdout
+
+  def there(self, script, status=0, **environment):
+    """Runs on the other machine, which has neither the configuration nor the key."""
+    environment |= {"PATH": f"{tap.BUILD}/control:{os.environ['PATH']}", "HOME": str(self.folder)}
+    done = subprocess.run([*dev.NEIGHBOUR, "sh", "-ec", script], cwd=self.folder, env=environment, capture_output=True, text=True, check=False,
+                          stdin=subprocess.DEVNULL, timeout=PATIENCE_S)
+    equal(done.returncode, status, f"the status of {script!r}, which said {done.stderr!r}")
+    return done.stdout
+
+  def certificate(self, port, authority, name=HOST):
+    """The server's, or None if the authority does not vouch for it under that name."""
+    context = ssl.create_default_context(cadata=authority)
+    context.verify_flags |= ssl.VERIFY_X509_STRICT
+    with contextlib.suppress(ssl.SSLCertVerificationError), socket.create_connection((HOST, port), PATIENCE_S) as plain:
+      with context.wrap_socket(plain, server_hostname=name) as connection:
+        return connection.getpeercert()
+    return None
+
+  def wait_trusted(self, authority):
+    for port in (self.nodes.ports + 80, self.kafka.port(1)):
+      wait_for(lambda port=port: self.certificate(port, authority), PATIENCE_S, f"the authority vouches for port {port}")
+
+
+@contextlib.contextmanager
+def make():
+  if "QUORATE_TEST_ISOLATED" not in os.environ:
+    raise tap.Skip("needs root and namespaces")
+  if not all(map(shutil.which, ("kcat", "curl", "openssl"))):
+    raise tap.Skip("needs kcat, curl and openssl")
+  subprocess.run(["sh", "-ec", "ip link set lo up\n" + dev.network((3,))], check=True)
+  with tap.small_cluster({"control": {"nodes": "1"}, "tls": {"names": "logs.example"}}, nodes=1, addresses={1: HOST}, security="required") as nodes:
+    nodes.write_keys(KNOWN_KEY)
+    site = Site(nodes)
+    nodes.start()
+    with site.daemons, site.kafka:
+      site.daemons.start()
+      site.here("client create shop --role admin --write shop")
+      yield site
+
+
+def the_authority_follows_from_the_key(site):
+  """The daemon and the gateway have certificates for their names, from an authority that depends only on the key"""
+  authority = site.here("cluster ca")
+  (site.folder / "ca.pem").write_text(authority)
+  equal(site.there("sha256sum <ca.pem").split()[0], KNOWN_SHA256, "the authority")
+  for port in (site.nodes.ports + 80, site.kafka.port(1)):
+    for name in (HOST, "localhost", socket.gethostname(), "logs.example"):
+      check(site.certificate(port, authority, name), f"no certificate for {name} at port {port}")
+    check(not site.certificate(port, authority, "other.example"), "a certificate for any name")
+
+
+def credentials_need_no_option(site):
+  """A credentials file suffices on another machine, with each build of libcurl"""
+  environments = [{}]
+  for library in glob.glob(f"/usr/lib/*/{ctypes.util.find_library('curl-gnutls')}")[:1]:
+    (site.folder / "libcurl.so.4").symlink_to(library)
+    environments.append({"LD_LIBRARY_PATH": str(site.folder)})
+  for environment in environments:
+    site.there("echo one | quorate append demo; quorate client list | grep -w shop", QUORATE_CREDENTIALS="shop", **environment)
+  site.there("quorate client create second --role reader --write second; quorate --credentials second whoami", QUORATE_CREDENTIALS="shop")
+
+
+def secrets_need_tls(site):
+  """Without TLS, the port answers probes, and refuses another machine's secret. Being local grants nothing"""
+  secret = json.loads(site.here("client create web --role reader -o json"))["secret"]
+  curl = "curl -s -o /dev/null -w '%{http_code} ' --cacert ca.pem"
+  statuses = site.there(f"{curl} http://{site.api}/livez; for scheme in http https; do {curl} -u web:{secret} $scheme://{site.api}/v1/logs; done")
+  equal(statuses, "200 403 200 ", "the statuses")
+  local = subprocess.run(f"{curl} http://{site.api}/v1/logs; {curl} -X DELETE http://{site.api}/v1/logs/demo", shell=True, cwd=site.folder, text=True,
+                         capture_output=True, check=True, timeout=PATIENCE_S)
+  equal(local.stdout, "401 401 ", "the statuses for a local proxy that adds no header")
+
+
+def silent_connections_hold_up_nobody(site):
+  """Connections that send nothing delay neither kind of client"""
+  with contextlib.ExitStack() as stack:
+    for _ in range(200):
+      stack.enter_context(socket.create_connection((HOST, site.nodes.ports + 80), PATIENCE_S))
+    site.there(f"for scheme in http https; do curl -sf -m 10 --cacert ca.pem $scheme://{site.api}/livez; done")
+
+
+def the_key_suffices(site):
+  """A holder of the key reaches another machine's daemon without an option"""
+  site.there(f"quorate --config {site.nodes.config} client list | grep -w shop", QUORATE_DATAPLANE_RUN_DIR=str(site.folder))
+
+
+def kafka_properties(site):
+  """One command writes all that kcat needs; Java's file has the authority inline"""
+  site.here("client create app --role admin --write app.properties --format librdkafka")
+  equal(site.there("echo two | kcat -F app.properties -P -t demo; kcat -F app.properties -C -t demo -o -1 -c 1"), "two\n", "the record")
+  site.there("kcat -F app.properties -X security.protocol=SASL_PLAINTEXT -L -m 2", status=1)
+  site.here("client create java --role admin --write java.properties --format java")
+  java = dict(line.split("=", 1) for line in (site.folder / "java.properties").read_text().splitlines())
+  equal(java["ssl.truststore.certificates"].replace("\\n", "\n"), site.here("cluster ca"), "the authority for Java")
+  equal([(site.folder / f"{name}.properties").stat().st_mode & 0o777 for name in ("app", "java")], [0o600] * 2, "the modes")
+
+
+def rotations_lock_nobody_out(site):
+  """Clients with an earlier authority outlast rotations and a restart. The old key is worthless against the new authority"""
+  authorities = [site.here("cluster ca")]
+  for _ in range(2):
+    site.here("cluster key --rotate")
+    authorities.append(site.here("cluster ca"))
+  equal((len(set(authorities)), len(site.nodes.keys())), (3, 1), "the authorities and the keys")
+  site.daemons.stop(1)
+  site.daemons.start(1)
+  for authority in authorities:
+    site.wait_trusted(authority)
+  site.there("echo three | quorate --credentials shop append demo; kcat -F app.properties -L -m 30")
+  invitation = json.loads(site.here("node invite -o json"))
+  site.there(f"quorate node join {site.api} --code {invitation['code']} --data joined --no-rebalance")
+  equal((site.folder / "joined/cluster.key").read_text(), Path(site.nodes.key_file).read_text(), "the key file of a machine that joins")
+  site.nodes.write_keys(KNOWN_KEY)
+  wait_for(lambda: not site.certificate(site.nodes.ports + 80, authorities[-1]), PATIENCE_S, "a server with the old key is refused")
+  site.wait_trusted(authorities[0])
+
+
+def settings_take_precedence(site):
+  """A certificate in [tls] replaces the cluster's own"""
+  site.there(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.pem -subj /CN=own -addext subjectAltName=IP:{HOST}")
+  config = Path(site.nodes.config)
+  config.write_text(config.read_text().replace("[tls]\n", f"[tls]\ncertificate = {site.folder}/tls.pem\nkey = {site.folder}/tls.key\n"))
+  site.daemons.stop(1)
+  site.daemons.start(1)
+  site.kafka.stop()
+  site.kafka.start()
+  site.wait_trusted((site.folder / "tls.pem").read_text())
+
+
+if __name__ == "__main__":
+  dev.isolate()
+  tap.run([the_authority_follows_from_the_key, credentials_need_no_option, secrets_need_tls, silent_connections_hold_up_nobody, the_key_suffices,
+           kafka_properties, rotations_lock_nobody_out, settings_take_precedence], make)
