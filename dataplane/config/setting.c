@@ -95,7 +95,7 @@ enum qr_error dp_config_target_find(struct dp_config *config, const char *sectio
 	return dp_config_complain(
 		problem,
 		"unknown section [%.60s]: there are [cluster], [dataplane], "
-		"[storage], [control], [security], [services], [node N] and [log NAME]",
+		"[storage], [control], [security], [tls], [services], [node N] and [log NAME]",
 		section);
 }
 

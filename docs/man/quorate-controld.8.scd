@@ -55,7 +55,8 @@ When the daemon serves its page, it prints:
 	contents while the daemon is stopped. It then rebuilds its state from the cluster's logs.
 
 *--certificate* _FILE_, *--key* _FILE_
-	Serve HTTPS (TLS 1.3) with this certificate and its private key, both in PEM. The daemon reads them again when they change. It
+	Serve only HTTPS (TLS 1.3), with this certificate and its private key, both in PEM. Default: those of _[tls]_. Without any, a daemon that has the cluster's key
+	issues its own certificate, and serves HTTPS and HTTP on one port. The daemon reads the files again when they change. It
 	warns once a day during the last 14 days of the certificate, or during the last quarter of its lifetime if that is shorter.
 
 *--client-ca* _FILE_
@@ -63,7 +64,7 @@ When the daemon serves its page, it prints:
 	applies within two seconds, also to open connections. A certificate identifies the user or client that has its name as *--certificate*; see *quorate*(1).
 
 *--name* _NAME_[,...]
-	Host names, besides the machine's own, under which a browser may use the page to make changes. The daemon refuses changes under any other name,
+	Host names, besides the machine's own, for the daemon's own certificate, and under which a browser may use the page to make changes. The daemon refuses changes under any other name,
 	because another site could have pointed that name at the daemon's address.
 
 *--behind-nat*
@@ -108,7 +109,7 @@ _picture_, _control log_, _logs hosted_, _services log_ and _health_; *?verbose=
 
 *SIGHUP*
 	Read the files of *--certificate*, *--key* and *--client-ca* again, even if they seem unchanged. Keep the old contents if the new ones are
-	unusable or outside their dates. Without *--certificate*, do nothing.
+	unusable or outside their dates. Without *--certificate*, issue a new certificate.
 
 # FILES
 

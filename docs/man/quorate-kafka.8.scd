@@ -48,7 +48,8 @@ When it accepts connections, it prints:
 	The longest _transaction.timeout.ms_ that a producer may ask for, up to 7d. Give all gateways the same value. Default: 1h.
 
 *--certificate* _FILE_, *--key* _FILE_
-	Offer TLS with this certificate and its private key, both in PEM. The gateway reads them again when they change, or at *SIGHUP*. It keeps the old ones if the
+	Offer TLS with this certificate and its private key, both in PEM. Default: those of _[tls]_, or else one that the gateway issues from the cluster's key.
+	The gateway reads them again when they change, or at *SIGHUP*. It keeps the old ones if the
 	new ones are unusable or outside their dates.
 
 *--client-ca* _FILE_
@@ -56,7 +57,8 @@ When it accepts connections, it prints:
 	applies within two seconds, also to open connections. A certificate identifies the user or client that has its name as *--certificate*; see *quorate*(1).
 
 *--ca* _FILE_
-	When the daemons of this machine do not answer, ask those of the other machines by HTTPS. _FILE_ holds the authority that signed their certificates.
+	When the daemons of this machine do not answer, the gateway asks those of the other machines by HTTPS. _FILE_ holds the authority of their certificates,
+	if that is not the cluster's own.
 
 *--insecure*
 	Let other machines authenticate without TLS.

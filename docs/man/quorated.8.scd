@@ -180,6 +180,7 @@ The control daemon uses these commands of the administration socket:
 
 *policy certificate* _NODE SECONDS_
 	Have *quorate status* warn that the certificate of the node's control daemon expires at this time since 1970. 0 ends the warning.
+	1, 2 and 3 report instead that the daemon, the gateway or both refuse their file of clients' authorities.
 
 *denials*
 	Print and clear the recent refusals, one per line: _NODE KIND COUNT TIME_MS ADDRESS GROUP_ [_SUBJECT_]. The node keeps only a few; the metrics count all.

@@ -14,10 +14,10 @@
 /* Signatures are slow, so only inputs with such a line get here. */
 static void read_endorsements(const uint8_t *data, size_t size_bytes)
 {
-	const struct seal_keyring ring = {.count = 1, .keys = {{.id = 1}}};
+	const struct seal_key key = {.id = 1};
 	char *text = strndup((const char *)data, size_bytes);
-	char *lines = ctl_authority_endorse(&ring, text);
-	char *again = ctl_authority_endorse(&ring, lines);
+	char *lines = ctl_authority_endorsements(&key, text);
+	char *again = ctl_authority_endorsements(&key, lines);
 
 	QR_ASSERT(strcmp(lines, again) == 0);
 	free(again);

@@ -204,6 +204,7 @@ cluster_tests = {
   'oauth_rights': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'operating': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'outages': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
+  'own_tls': {'timeout': 300, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe]},
   'own_transport': {'timeout': 300, 'needs': [own_socket_exe, quorate_controld_exe]},
   'page': {'timeout': 600, 'tools': ['browser'], 'needs': [quorate_controld_exe]},
   'partition': {'timeout': 180},
@@ -291,7 +292,7 @@ cluster_tests = {
 gate_tests = [
   'altering', 'archive_restore', 'archive_sweep', 'backlog', 'backup', 'backup_transactions', 'chaos', 'clock_steps', 'compaction', 'compaction_faults',
   'compaction_limits', 'counts', 'deletion', 'disk', 'engines', 'failover', 'gate', 'journal', 'kafka_acl_table', 'kafka_admin', 'kafka_brokers',
-  'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics',
+  'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics', 'own_tls',
   'partition', 'pause', 'recover', 'recover_control', 'recover_layout', 'recover_return', 'recover_tickets', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
   'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections', 'revisions', 'founders', 'older_copies', 'recover_retention',
 ]

@@ -140,10 +140,11 @@ def kafka_properties(site):
 
 
 def rotations_lock_nobody_out(site):
-  """Clients with an earlier authority outlast rotations and a restart. The old key is worthless against the new authority"""
+  """Clients with an earlier authority outlast rotations and a restart, and a machine that joins can serve them"""
   authorities = [site.here("cluster ca")]
   for _ in range(2):
     site.here("cluster key --rotate")
+    wait_for(lambda: site.here("cluster ca") != authorities[-1], PATIENCE_S, "the new authority")
     authorities.append(site.here("cluster ca"))
   equal((len(set(authorities)), len(site.nodes.keys())), (3, 1), "the authorities and the keys")
   site.daemons.stop(1)
@@ -154,9 +155,20 @@ def rotations_lock_nobody_out(site):
   invitation = json.loads(site.here("node invite -o json"))
   site.there(f"quorate node join {site.api} --code {invitation['code']} --data joined --no-rebalance")
   equal((site.folder / "joined/cluster.key").read_text(), Path(site.nodes.key_file).read_text(), "the key file of a machine that joins")
-  site.nodes.write_keys(KNOWN_KEY)
-  wait_for(lambda: not site.certificate(site.nodes.ports + 80, authorities[-1]), PATIENCE_S, "a server with the old key is refused")
-  site.wait_trusted(authorities[0])
+
+
+def an_edited_key_file(site):
+  """A key that is added by hand never vouches for the old one, and takes over with the line of --endorse"""
+  old_key, old = site.nodes.keys()[0], site.here("cluster ca")
+  site.nodes.write_keys(old_key, KNOWN_KEY)
+  line = site.here("cluster key --endorse").strip()
+  site.daemons.stop(1)
+  site.daemons.start(1)
+  new = (site.folder / "ca.pem").read_text()
+  check(not site.certificate(site.nodes.ports + 80, new), "the new authority vouches for the old key")
+  site.nodes.write_keys(KNOWN_KEY, old_key, line)
+  site.wait_trusted(new)
+  site.wait_trusted(old)
 
 
 def settings_take_precedence(site):
@@ -174,4 +186,4 @@ def settings_take_precedence(site):
 if __name__ == "__main__":
   dev.isolate()
   tap.run([the_authority_follows_from_the_key, credentials_need_no_option, secrets_need_tls, silent_connections_hold_up_nobody, the_key_suffices,
-           kafka_properties, rotations_lock_nobody_out, settings_take_precedence], make)
+           kafka_properties, rotations_lock_nobody_out, an_edited_key_file, settings_take_precedence], make)

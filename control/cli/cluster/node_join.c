@@ -336,7 +336,7 @@ static enum ctl_exit unpack(struct joining *joining, const char *text)
 				  &ring, &line) == QR_OK;
 
 	if (is_stored) {
-		endorsements = ctl_authority_endorse(&ring, keys);
+		endorsements = ctl_authority_endorsements(&ring.keys[0], keys);
 		is_stored = dp_keys_store_with(path, &ring, endorsements, &problem) == QR_OK;
 	}
 	free(endorsements);

@@ -32,6 +32,7 @@
 
 struct own_arguments {
 	bool rotates;
+	bool endorses;
 };
 
 static const char doc[] =
@@ -308,15 +309,21 @@ static enum ctl_exit await_daemons(const struct keys *keys)
 	return CTL_EXIT_UNHEALTHY;
 }
 
-/* After step 2 the old key endorses the new authority. That outlasts the old key in the file. */
-static enum ctl_exit store(const struct keys *keys, const char *what, uint32_t id)
+/** @param previous  the key that was in use until now, which endorses its successor; or NULL. */
+static enum ctl_exit store(const struct keys *keys, const struct seal_key *previous,
+			   const char *what, uint32_t id)
 {
+	const struct seal_key *first = &keys->ring.keys[0];
 	const char *path = keys->config->security_key;
-	char *endorsements = ctl_authority_endorse_file(&keys->ring, path);
+	char *known = ctl_authority_load_endorsements(previous != NULL ? previous : first, path);
+	char *lines = previous != NULL ? ctl_authority_endorse(previous, first) : NULL;
 	struct dp_keys_problem problem;
-	enum qr_error error = dp_keys_store_with(path, &keys->ring, endorsements, &problem);
+	enum qr_error error;
 
-	free(endorsements);
+	ctl_heap_add(&lines, "%s", known);
+	error = dp_keys_store_with(path, &keys->ring, lines, &problem);
+	free(lines);
+	free(known);
 	if (error != QR_OK) {
 		ctl_complain("%s", problem.text);
 		return CTL_EXIT_FAILED;
@@ -336,19 +343,19 @@ static enum ctl_exit take_step(struct keys *keys)
 			if (dp_keys_add(ring) != QR_OK)
 				return CTL_EXIT_FAILED; /* not with a ring that was read */
 		} while (!is_newer(&ring->keys[1], &ring->keys[0]));
-		return store(keys, "was added (step 1 of 3)", ring->keys[1].id);
+		return store(keys, NULL, "was added (step 1 of 3)", ring->keys[1].id);
 	}
 	if (is_newer(&ring->keys[1], &ring->keys[0])) {
 		ring->keys[2] = ring->keys[0];
 		ring->keys[0] = ring->keys[1];
 		ring->keys[1] = ring->keys[2];
-		return store(keys, "was put first (step 2 of 3)", ring->keys[0].id);
+		return store(keys, &ring->keys[1], "was put first (step 2 of 3)", ring->keys[0].id);
 	}
 	result = await_daemons(keys);
 	if (result != CTL_EXIT_OK)
 		return result;
 	ring->count = 1;
-	return store(keys, "was removed (step 3 of 3)", ring->keys[1].id);
+	return store(keys, NULL, "was removed (step 3 of 3)", ring->keys[1].id);
 }
 
 static enum ctl_exit conclude(const struct keys *keys, enum ctl_exit result)
@@ -392,13 +399,31 @@ static enum ctl_exit rotate(struct keys *keys)
 	return result;
 }
 
+static enum ctl_exit print_endorsement(const struct keys *keys)
+{
+	char *line;
+
+	if (keys->ring.count != 2) {
+		ctl_complain("%s must have two keys: add the new one below the one in use",
+			     keys->config->security_key);
+		return CTL_EXIT_FAILED;
+	}
+	line = ctl_authority_endorse(&keys->ring.keys[0], &keys->ring.keys[1]);
+	(void)fputs(line, stdout);
+	free(line);
+	return CTL_EXIT_OK;
+}
+
 static enum ctl_exit run(struct ctl_arguments *arguments)
 {
 	struct ctl_options *options = arguments->options;
 	struct keys keys;
-	enum ctl_exit result = open_keys(&keys, options, !arguments->own->rotates);
+	enum ctl_exit result =
+		open_keys(&keys, options, !arguments->own->rotates && !arguments->own->endorses);
 
-	if (result != CTL_EXIT_OK) {
+	if (result == CTL_EXIT_OK && arguments->own->endorses)
+		result = print_endorsement(&keys);
+	if (result != CTL_EXIT_OK || arguments->own->endorses) {
 		close_keys(&keys);
 		return result;
 	}
@@ -417,10 +442,15 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return result;
 }
 
-static const struct ctl_usage_item items[] = {{"rotate", 0, NULL,
-					       "replace the key, or continue its replacement",
-					       CTL_AT_OWN(rotates), NULL},
-					      {0}};
+static const struct ctl_usage_item items[] = {
+	{"rotate", 0, NULL, "replace the key, or continue its replacement", CTL_AT_OWN(rotates),
+	 NULL},
+	{"endorse", 0, NULL,
+	 "for a file that you edit yourself: print the line by which the key in use vouches for "
+	 "the new, second key's TLS authority",
+	 CTL_AT_OWN(endorses), NULL},
+	{0},
+};
 
 const struct ctl_verb ctl_cluster_key = {
 	.doc = doc, .items = {items}, .run = run, .lists = true, CTL_OWNS()};

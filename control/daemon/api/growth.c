@@ -129,7 +129,8 @@ static void welcome(const struct ctl_http_call *call, const struct seal_keyring 
 	char keys[SEAL_KEYRING_TEXT_MAX];
 	int keys_bytes = (int)seal_keyring_print(ring, keys);
 	char *config = ctl_api_config_for(call, node);
-	char *endorsements = ctl_authority_endorse_file(ring, call->daemon->config->security_key);
+	char *endorsements =
+		ctl_authority_load_endorsements(&ring->keys[0], call->daemon->config->security_key);
 	char *text = ctl_heap_print("%u\n%.*s%s\n%s", node, keys_bytes, keys, endorsements, config);
 	char *sealed = ctl_invitation_seal(invitation, call->request->body, text);
 

@@ -47,6 +47,19 @@ static void party_fini(struct party *party)
 
 /* ---- certificates ---- */
 
+/** Returns NULL unless the bytes are a certificate. */
+static gnutls_x509_crt_t parse(const gnutls_datum_t *der)
+{
+	gnutls_x509_crt_t certificate;
+
+	if (gnutls_x509_crt_init(&certificate) < 0)
+		return NULL;
+	if (gnutls_x509_crt_import(certificate, der, GNUTLS_X509_FMT_DER) >= 0)
+		return certificate;
+	gnutls_x509_crt_deinit(certificate);
+	return NULL;
+}
+
 /** Begin the certificate of a party that has its key. */
 static bool describe(struct party *party, const char *name, time_t start_s, time_t end_s)
 {
@@ -70,8 +83,22 @@ static bool describe(struct party *party, const char *name, time_t start_s, time
 	       gnutls_x509_crt_set_key_purpose_oid(made, GNUTLS_KP_TLS_WWW_SERVER, 0) >= 0;
 }
 
-static bool sign(gnutls_x509_crt_t certificate, const struct party *issuer)
+/* GnuTLS compares names only in certificates that it has parsed. */
+static bool reparse(struct party *party)
 {
+	gnutls_datum_t der;
+
+	if (gnutls_x509_crt_export2(party->certificate, GNUTLS_X509_FMT_DER, &der) < 0)
+		return false;
+	gnutls_x509_crt_deinit(party->certificate);
+	party->certificate = parse(&der);
+	gnutls_free(der.data);
+	return party->certificate != NULL;
+}
+
+static bool sign(struct party *subject, const struct party *issuer)
+{
+	gnutls_x509_crt_t certificate = subject->certificate;
 	gnutls_privkey_t key = NULL;
 	uint8_t id[SERIAL_BYTES];
 	size_t id_bytes = sizeof(id);
@@ -85,7 +112,7 @@ static bool sign(gnutls_x509_crt_t certificate, const struct party *issuer)
 					     GNUTLS_PRIVKEY_FLAG_REPRODUCIBLE) >= 0;
 
 	gnutls_privkey_deinit(key);
-	return is_signed;
+	return is_signed && reparse(subject);
 }
 
 /* GnuTLS imports a private key only with its public point, so its own library computes that. */
@@ -137,7 +164,7 @@ static bool derive(const struct seal_key *key, const struct party *issuer, struc
 		  gnutls_x509_crt_set_basic_constraints(authority->certificate, 1, -1) >= 0 &&
 		  gnutls_x509_crt_set_key_usage(authority->certificate, GNUTLS_KEY_KEY_CERT_SIGN) >=
 			  0 &&
-		  sign(authority->certificate, issuer != NULL ? issuer : authority);
+		  sign(authority, issuer != NULL ? issuer : authority);
 	seal_wipe(&secret, sizeof(secret));
 	return is_done;
 }
@@ -159,7 +186,7 @@ static bool add_pem(char **text, gnutls_x509_crt_t certificate)
 /** Returns NULL unless the line is an intact endorsement. */
 static gnutls_x509_crt_t parse_line(const char *line)
 {
-	gnutls_x509_crt_t certificate = NULL;
+	gnutls_x509_crt_t certificate;
 	gnutls_datum_t der = {0};
 
 	if (strncmp(line, ENDORSEMENT, strlen(ENDORSEMENT)) != 0)
@@ -169,11 +196,7 @@ static gnutls_x509_crt_t parse_line(const char *line)
 		    &(gnutls_datum_t){(unsigned char *)line, (unsigned)strcspn(line, "\n")}, &der) <
 	    0)
 		return NULL;
-	if (gnutls_x509_crt_init(&certificate) >= 0 &&
-	    gnutls_x509_crt_import(certificate, &der, GNUTLS_X509_FMT_DER) < 0) {
-		gnutls_x509_crt_deinit(certificate);
-		certificate = NULL;
-	}
+	certificate = parse(&der);
 	gnutls_free(der.data);
 	return certificate;
 }
@@ -191,80 +214,73 @@ static gnutls_x509_crt_t find_endorsement(const char *text, gnutls_x509_crt_t is
 	return NULL;
 }
 
-/** The second key of a ring endorses the first. Returns NULL if there is no second. */
-static gnutls_x509_crt_t create_endorsement(const struct seal_keyring *ring)
-{
-	gnutls_x509_crt_t endorsement = NULL;
-	struct party previous = {0};
-	struct party current = {0};
-
-	if (ring->count > 1 && derive(&ring->keys[1], NULL, &previous) &&
-	    derive(&ring->keys[0], &previous, &current)) {
-		endorsement = current.certificate;
-		current.certificate = NULL;
-	}
-	party_fini(&current);
-	party_fini(&previous);
-	return endorsement;
-}
-
 /** Fill `ret_chain` with the endorsements, the latest first. Returns how many there are. */
-static unsigned collect(const struct seal_keyring *ring, const char *text,
+static unsigned collect(const struct seal_key *key, const char *text,
 			gnutls_x509_crt_t ret_chain[CTL_ENDORSEMENTS_MAX])
 {
 	struct party authority = {0};
 	gnutls_x509_crt_t next = NULL;
 	unsigned count = 0;
 
-	QR_ASSERT(ring->count != 0);
-	if (derive(&ring->keys[0], NULL, &authority))
+	if (derive(key, NULL, &authority))
 		next = find_endorsement(text, authority.certificate);
 	party_fini(&authority);
-	if (next == NULL)
-		next = create_endorsement(ring);
 	while (next != NULL) {
-		/* Before a new key is put first, it endorses the old one. That would close a circle. */
-		if (count != 0 && gnutls_x509_crt_check_issuer(next, ret_chain[0])) {
-			gnutls_x509_crt_deinit(next);
-			break;
-		}
 		ret_chain[count++] = next;
 		next = count < CTL_ENDORSEMENTS_MAX ? find_endorsement(text, next) : NULL;
 	}
 	return count;
 }
 
-char *ctl_authority_endorse(const struct seal_keyring *ring, const char *text)
+static void add_line(char **lines, gnutls_x509_crt_t endorsement)
+{
+	gnutls_datum_t der = {0};
+	gnutls_datum_t encoded = {0};
+
+	if (gnutls_x509_crt_export2(endorsement, GNUTLS_X509_FMT_DER, &der) >= 0 &&
+	    gnutls_base64_encode2(&der, &encoded) >= 0)
+		ctl_heap_add(lines, ENDORSEMENT "%.*s\n", (int)encoded.size,
+			     (const char *)encoded.data);
+	gnutls_free(encoded.data);
+	gnutls_free(der.data);
+}
+
+char *ctl_authority_endorse(const struct seal_key *older, const struct seal_key *newer)
+{
+	char *line = ctl_heap_print("%s", "");
+	struct party endorser = {0};
+	struct party endorsed = {0};
+
+	QR_ASSERT(older != newer);
+	if (derive(older, NULL, &endorser) && derive(newer, &endorser, &endorsed))
+		add_line(&line, endorsed.certificate);
+	party_fini(&endorsed);
+	party_fini(&endorser);
+	return line;
+}
+
+char *ctl_authority_endorsements(const struct seal_key *key, const char *text)
 {
 	gnutls_x509_crt_t chain[CTL_ENDORSEMENTS_MAX];
-	unsigned count = collect(ring, text, chain);
+	unsigned count = collect(key, text, chain);
 	char *lines = ctl_heap_print("%s", "");
 
 	for (unsigned i = 0; i < count; i++) {
-		gnutls_datum_t der = {0};
-		gnutls_datum_t encoded = {0};
-
-		if (gnutls_x509_crt_export2(chain[i], GNUTLS_X509_FMT_DER, &der) >= 0 &&
-		    gnutls_base64_encode2(&der, &encoded) >= 0) {
-			ctl_heap_add(&lines, ENDORSEMENT "%.*s\n", (int)encoded.size,
-				     (const char *)encoded.data);
-		}
-		gnutls_free(encoded.data);
-		gnutls_free(der.data);
+		add_line(&lines, chain[i]);
 		gnutls_x509_crt_deinit(chain[i]);
 	}
 	return lines;
 }
 
-char *ctl_authority_endorse_file(const struct seal_keyring *ring, const char *key_file)
+char *ctl_authority_load_endorsements(const struct seal_key *key, const char *key_file)
 {
 	struct dp_text_file file;
 	char *lines;
 
 	if (dp_text_read(open(key_file, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK),
 			 DP_KEYS_FILE_MAX, &file) != QR_OK)
-		return ctl_authority_endorse(ring, "");
-	lines = ctl_authority_endorse(ring, file.text);
+		return ctl_heap_print("%s", "");
+	lines = ctl_authority_endorsements(key, file.text);
 	dp_text_fini(&file);
 	return lines;
 }
@@ -311,15 +327,15 @@ static bool certify(struct party *server, const char *names, const struct party 
 	for (char *rest = copy; is_done && rest != NULL;)
 		is_done = add_name(server->certificate, strsep(&rest, ","));
 	free(copy);
-	return is_done && sign(server->certificate, authority);
+	return is_done && sign(server, authority);
 }
 
-static bool serve(const struct party *server, const struct seal_keyring *ring, const char *key_file,
+static bool serve(const struct party *server, const struct seal_key *key, const char *key_file,
 		  gnutls_certificate_credentials_t credentials)
 {
 	gnutls_x509_crt_t chain[1 + CTL_ENDORSEMENTS_MAX] = {server->certificate};
-	char *lines = ctl_authority_endorse_file(ring, key_file);
-	unsigned count = 1 + collect(ring, lines, chain + 1);
+	char *lines = ctl_authority_load_endorsements(key, key_file);
+	unsigned count = 1 + collect(key, lines, chain + 1);
 	int error = gnutls_certificate_set_x509_key(credentials, chain, (int)count, server->key);
 
 	while (--count != 0)
@@ -339,7 +355,7 @@ char *ctl_authority_issue(const char *key_file, const char *names,
 
 	if (dp_keys_load(key_file, &ring, &unused) == QR_OK &&
 	    derive(&ring.keys[0], NULL, &authority) && certify(&server, names, &authority) &&
-	    serve(&server, &ring, key_file, credentials))
+	    serve(&server, &ring.keys[0], key_file, credentials))
 		(void)add_pem(&pem, authority.certificate);
 	seal_wipe(&ring, sizeof(ring));
 	party_fini(&server);

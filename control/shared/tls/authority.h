@@ -29,11 +29,13 @@ char *ctl_authority_issue(const char *key_file, const char *names,
 			  gnutls_certificate_credentials_t credentials);
 
 /**
- * The lines for a key file that lead from the ring's first key back to earlier authorities.
- * @param text  has the lines that are known so far; any other line is ignored.
+ * The line for a key file by which one key's authority endorses another's. The endorser must be the
+ * older one: in the other direction, a leaked key could pose as a server to the newest clients.
  */
-char *ctl_authority_endorse(const struct seal_keyring *ring, const char *text);
-/** The same with the lines of a key file. */
-char *ctl_authority_endorse_file(const struct seal_keyring *ring, const char *key_file);
+char *ctl_authority_endorse(const struct seal_key *older, const struct seal_key *newer);
+/** Of all lines in a text, the endorsements that lead from a key back to earlier authorities. */
+char *ctl_authority_endorsements(const struct seal_key *key, const char *text);
+/** The same of a key file. */
+char *ctl_authority_load_endorsements(const struct seal_key *key, const char *key_file);
 
 #endif

@@ -196,7 +196,8 @@ static void files_are_renewed_while_they_are_used(void **state)
 	assert_int_equal(gnutls_load_file(certificate, &text), 0);
 	write_file(authorities, &text);
 	assert_int_equal(
-		ctl_tls_files_watch((struct ctl_tls_paths){certificate, key, authorities}, &files),
+		ctl_tls_files_watch(
+			(struct ctl_tls_paths){certificate, key, .client_ca = authorities}, &files),
 		QR_OK);
 	first = ctl_tls_files_certificate(files);
 	for (unsigned round = 0; round < 2; round++) {
