@@ -266,6 +266,9 @@ cluster_tests = {
   'space': {'timeout': 300, 'needs': [quorate_bench_exe]},
   'systemd': {'timeout': 240, 'all_drivers': true, 'needs': [quorate_controld_exe, quorate_bench_exe, quorate_sim_exe, libquorate_dpdk,
                                         libquorate.get_shared_lib(), libquorate.get_static_lib()]},
+  'first_cluster': {'timeout': 400, 'all_drivers': true, 'tools': ['kafka'],
+                    'needs': [quorate_controld_exe, quorate_kafka_exe, quorate_bench_exe, quorate_sim_exe, libquorate_dpdk, libquorate.get_shared_lib(),
+                              libquorate.get_static_lib()]},
   'tickets': {'timeout': 300, 'needs': [quorate_controld_exe, quorate_bench_exe, append_and_read_exe]},
   'transaction_faults': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
   'transaction_outcomes': {'timeout': 420, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
@@ -300,7 +303,7 @@ gate_tests = [
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
   'kafka_wide', 'machine_restores', 'machine_survivors', 'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
-  'kafka_flink', 'kafka_spark', 'kubernetes', 'drill',
+  'kafka_flink', 'kafka_spark', 'kubernetes', 'drill', 'first_cluster',
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
   'bench_packets', 'bench_peers', 'bindings', 'bonds', 'bundle', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
   'conditions', 'consumer_lag', 'control', 'control_space', 'cores', 'dev', 'device_recovery', 'directory', 'divergence', 'doctor_network', 'dynamic',

@@ -26,8 +26,8 @@ FILES = "find / -xdev -regextype egrep -regex '/(tmp|srv|var/(log|cache|lib/(apt
 
 
 def block(word):
-  """The first block of the guide that has this word."""
-  return next(code for code in re.findall(r"^```\w*\n(.*?)^```", GUIDE, re.M | re.S) if word in code)
+  """The first block of the guide that has this word, apart from the one that first_cluster.py runs."""
+  return next(code for code in re.findall(r"^```\w*\n(.*?)^```", GUIDE, re.M | re.S) if word in code and "kcat" not in code)
 
 
 def healthy(machine):

@@ -43,14 +43,17 @@ CAP_NET_BIND_SERVICE = 10
 class Machine:
     """An init system in namespaces, which ends with this process."""
 
-    def __init__(self, directory, group):
+    def __init__(self, directory, group, is_fresh):
         self.directory = directory
         os.chmod(directory, 0o755)
-        with open(os.path.join(directory, "quorate.ini"), "w", encoding="utf-8") as out:
-            out.write(CONFIG + "".join(f"[node {node}]\ndata = {DATA}/{node}\n" for node in NODES))
         subprocess.run(["meson", "install", "-C", BUILD, "--no-rebuild"], check=True, timeout=120,
                        env={**os.environ, "DESTDIR": os.path.join(directory, "installed")},
                        stdout=subprocess.DEVNULL)
+        if is_fresh:
+            shutil.copy(os.path.join(directory, "installed/etc/quorate/quorate.ini"), directory)
+        else:
+            with open(os.path.join(directory, "quorate.ini"), "w", encoding="utf-8") as out:
+                out.write(CONFIG + "".join(f"[node {node}]\ndata = {DATA}/{node}\n" for node in NODES))
         self.log_path = os.path.join(directory, "systemd.log")
         with open(self.log_path, "wb") as log:
             # pylint: disable-next=consider-using-with
@@ -108,14 +111,15 @@ class Machine:
 
 
 @contextlib.contextmanager
-def make():
+def make(is_fresh=False):
+    """`is_fresh`: with the configuration that an installation creates."""
     if os.geteuid() != 0 or not os.path.exists(SYSTEMD) or not shutil.which("nsenter"):
         raise Skip("needs root, systemd and nsenter")
     if subprocess.run(["unshare", *NAMESPACES, "--fork", "--mount-proc", "mount", "-t", "cgroup2", "none",
                        "/sys/fs/cgroup"], check=False, stderr=subprocess.DEVNULL).returncode:
         raise Skip("no cgroup2 of our own can be mounted here")
     with tempfile.TemporaryDirectory(prefix="quorate-", dir=scratch()) as directory, control_group() as group:
-        with contextlib.closing(Machine(directory, group)) as machine:
+        with contextlib.closing(Machine(directory, group, is_fresh)) as machine:
             machine.wait_until_up()
             yield machine
 
