@@ -80,6 +80,20 @@ const char *dp_config_exposed_key(const struct dp_config *config, const struct d
 	return node->dns_port != 0 && !qr_ip_is_loopback(node->dns_ip) ? "dns" : NULL;
 }
 
+static bool has_file(const struct dp_node_config *node, const char *name)
+{
+	char path[DP_CONFIG_PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", node->data, name);
+	return access(path, F_OK) == 0;
+}
+
+/* An open cluster may have a key too, for its archive. A secured node always stores a policy. */
+static bool has_run_open(const struct dp_node_config *node)
+{
+	return has_file(node, "node") && !has_file(node, "policy") && !has_file(node, "policy-2");
+}
+
 /* `quorate auth enable` leaves a key file, which also outlasts the node's data directory. */
 enum qr_error dp_config_secure(struct dp_config *config, const struct dp_node_config *node,
 			       struct dp_config_problem *ret_problem)
@@ -88,7 +102,7 @@ enum qr_error dp_config_secure(struct dp_config *config, const struct dp_node_co
 
 	if (config->has_security || key == NULL)
 		return QR_OK;
-	if (access(config->security_key, F_OK) == 0 || errno != ENOENT) {
+	if ((access(config->security_key, F_OK) == 0 || errno != ENOENT) && !has_run_open(node)) {
 		config->security_mode = SEAL_MODE_REQUIRED;
 		return QR_OK;
 	}

@@ -4,8 +4,8 @@
  * cannot be read there ends the start.
  *
  * After a restore from a source without a mode, or on a new disk at an address that other machines
- * reach, only the control log knows whether the cluster is
- * secured. A node that has a key then requires credentials until its daemon has told it the mode.
+ * reach, only the control log knows whether the cluster is secured. A node that has a key then
+ * requires credentials until its daemon has told it the mode.
  *
  * What a crash leaves: the policy from before a command or from after it.
  */

@@ -158,7 +158,11 @@ def only_loopback_is_open_unasked(_):
     nodes.start()
     daemons.start()
     daemons.wait_ready()
+    nodes.quorate("cluster", "key")
+    file.write_text(silent)
+    equal(nodes.quorate("config", "check", check=False).returncode, 2, "the verdict on a node that has a key, but has run open")
     nodes.quorate("auth", "enable", "--yes")
+    nodes.quorate("config", "check")
     daemons.stop(1)
     for text in (silent, explicit):
       nodes.stop(1)
