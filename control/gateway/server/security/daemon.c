@@ -58,10 +58,11 @@ static char *list_daemons(const struct dp_config *config)
 
 	(void)pthread_mutex_lock(&described_lock);
 	for (qr_node node = 1; node <= QR_NODE_MAX; node++) {
-		if (described[node].port != 0 && dp_config_node(config, node) == NULL)
+		if (described[node].port != 0 && dp_config_node(config, node) == NULL) {
 			ctl_heap_add(&list, "%s,",
 				     qr_address_print(described[node].ip, described[node].port,
 						      address));
+		}
 	}
 	(void)pthread_mutex_unlock(&described_lock);
 	return list;
