@@ -161,6 +161,9 @@ class Cluster:
                 sections[f"log {name}"][key] = value
         for section, pairs in settings.items():
             sections.setdefault(section, {}).update(pairs)
+        if any(key in ("host", "address", "control", "kafka", "dns") and not str(value).startswith(("127.", "[::1]"))
+               for section, pairs in sections.items() if section.startswith("node ") for key, value in pairs.items()):
+            sections.setdefault("security", {"mode": "off"})  # Off loopback, a file must say that its cluster is open.
         with open(self.config, "w", encoding="utf-8") as out:
             for section, pairs in sections.items():
                 if self.engine and section.startswith("log ") and not section.startswith("log _"):
@@ -518,7 +521,7 @@ class Daemons:
 
     def address(self, node):
         """HOST:PORT, as it told."""
-        return self.output(node).split("page at http://")[1].split("/")[0]
+        return self.output(node).split("page at ")[1].split("/")[2]
 
     def kill(self, node):
         self.processes[node].kill()

@@ -26,8 +26,8 @@ FILES = "find / -xdev -regextype egrep -regex '/(tmp|srv|var/(log|cache|lib/(apt
 
 
 def block(word):
-  """The first block of the guide that has this word."""
-  return next(code for code in re.findall(r"^```\w*\n(.*?)^```", GUIDE, re.M | re.S) if word in code)
+  """The first block of the guide that has this word, apart from the one that first_cluster.py runs."""
+  return next(code for code in re.findall(r"^```\w*\n(.*?)^```", GUIDE, re.M | re.S) if word in code and "kcat" not in code)
 
 
 def healthy(machine):
@@ -143,7 +143,8 @@ def the_plugins_are_there(rig):
   for profile, link in (("dev", "memif"), ("dev", "host"), ("lab", "af_packet"), ("lab", "af_xdp")):
     devices = [f"device = {name}\naddress = 10.9.0.{node}/24\n" if profile == "lab" else "" for node, name in ((1, "one"), (2, "two"))]
     nodes = "".join(f"[node {node}]\ndata = /srv/{link}/{node}\nhost = 127.0.0.1:{8000 + 100 * node}\n{devices[node - 1]}" for node in (1, 2))
-    machine.write("/srv/link.ini", f"[cluster]\nname = {link}\nprofile = {profile}\n[dataplane]\nlink = {link}\n{nodes}[log both]\n".encode())
+    machine.write("/srv/link.ini", (f"[cluster]\nname = {link}\nprofile = {profile}\n[dataplane]\nlink = {link}\n[security]\nmode = off\n"
+                                    f"{nodes}[log both]\n").encode())
     try:
       for node in (1, 2):
         machine.run(f"systemd-run --quiet --collect --unit quorate-link{node} -p Type=notify -p LimitMEMLOCK=infinity quorated -c /srv/link.ini -n {node}")
@@ -226,7 +227,7 @@ def the_guide_makes_a_cluster(rig):
       check(b"has belonged to a cluster" in machines[node].ask(join).stdout, "a machine with a node of its own")
       machines[node].run(step("disable --now"))
       equal(machines[node].run(join), f"this machine is node {node}, and runs", "what the command says")
-    machines[3].run(step("rebalance").splitlines()[0])
+    wait_for(lambda: "running" not in machines[3].run("quorate operation list"), 120, "the end of the rebalance")
     healthy(machines[2])
     equal(machines[3].run("quorate member list --timeout 30 -o csv | cut -d, -f4 | sort -u").split(), ["role", "voter"], "the members")
     first.run("quorate member transfer events 2")

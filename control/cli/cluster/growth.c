@@ -2,6 +2,7 @@
  * `quorate node expose`, `node invite` and `cluster rebalance`: from one machine to several.
  * node_join.c is the new machine's side. Owns nothing.
  */
+#include "control/cli/config/inherit.h"
 #include "control/cli/config/own.h"
 #include "control/cli/request.h"
 #include "control/cli/terminal/rows.h"
@@ -30,7 +31,7 @@ static const char expose_doc[] =
 	"\v"
 	"The node keeps its records, and its loopback address for the clients on this machine.\n\n"
 	"Examples:\n"
-	"  quorate node expose 192.168.1.11\n"
+	"  quorate node expose 192.168.1.11 --kafka\n"
 	"  quorate node expose 192.168.1.11 --device 0000:3b:00.0 --address 10.0.0.1/24";
 
 static const char invite_doc[] =
@@ -51,7 +52,18 @@ static const char rebalance_doc[] =
 
 /* ---- expose ---- */
 
-static bool can_expose(const struct dp_config *config, const struct ctl_address *host)
+static bool is_secured(struct ctl_options *options)
+{
+	json_t *answer = ctl_api_peek(options, 0, "/v1/security");
+	bool requires_credentials =
+		strcmp(ctl_json_word(answer, "mode"), seal_mode_name(SEAL_MODE_REQUIRED)) == 0;
+
+	json_decref(answer);
+	return requires_credentials;
+}
+
+static bool can_expose(struct ctl_options *options, const struct dp_config *config,
+		       const struct ctl_address *host)
 {
 	const struct dp_node_config *node = &config->nodes[0];
 	char ip[INET6_ADDRSTRLEN];
@@ -60,11 +72,9 @@ static bool can_expose(const struct dp_config *config, const struct ctl_address 
 		ctl_complain("%s has %u nodes: set 'host' in their sections, and restart them one "
 			     "at a time",
 			     config->source, config->node_count);
-	} else if (config->security_mode != SEAL_MODE_REQUIRED) {
+	} else if (config->security_mode != SEAL_MODE_REQUIRED && !is_secured(options)) {
 		ctl_complain(
-			"any host could control this cluster: run 'quorate auth enable', and add "
-			"[security] to %s first",
-			config->source);
+			"any host could control this cluster: run 'quorate auth enable' first");
 	} else if (qr_ip_is_loopback(host->ip) || !dp_listener_is_local(host->ip)) {
 		ctl_complain("%s is not an address of this machine that others reach: 'ip address' "
 			     "lists them",
@@ -78,13 +88,16 @@ static bool can_expose(const struct dp_config *config, const struct ctl_address 
 	return false;
 }
 
-static char *exposed_text(const char *before, const struct dp_node_config *node,
+static char *exposed_text(const char *before, const struct dp_config *config,
 			  const struct ctl_arguments *arguments)
 {
+	const struct dp_node_config *node = &config->nodes[0];
 	char *section = ctl_heap_print("node %u", node->node);
 	char *text = ctl_heap_print("%s", before);
 	char ip[INET6_ADDRSTRLEN];
 
+	if (config->security_mode != SEAL_MODE_REQUIRED)
+		ctl_own_set(&text, "security", "mode", seal_mode_name(SEAL_MODE_REQUIRED));
 	if (qr_ip_is_loopback(node->host_ip))
 		ctl_own_set(&text, section, "loopback", qr_ip_print(node->host_ip, ip));
 	if (arguments->own->device != NULL) { /* An interface's name has no colon. */
@@ -92,6 +105,8 @@ static char *exposed_text(const char *before, const struct dp_node_config *node,
 			    strchr(arguments->own->device, ':') != NULL ? "bare-metal" : "lab");
 	}
 	ctl_own_apply(&text, node->node, arguments);
+	if (arguments->own->kafka)
+		ctl_inherit_add_kafka(&text, node->node);
 	free(section);
 	return text;
 }
@@ -100,17 +115,19 @@ static char *exposed_text(const char *before, const struct dp_node_config *node,
 static bool switch_to(const struct dp_config *config, const char *before, const char *after)
 {
 	qr_node node = config->nodes[0].node;
+	bool has_kafka = ctl_inherit_has_kafka(after, node);
 	bool was_running;
 
 	if (!ctl_own_is_valid(after, config->source) || !ctl_own_write(config->source, after))
 		return false;
 	if (strcmp(config->source, CTL_OWN_CONFIG) != 0 || !ctl_own_has_units()) {
-		printf("%s was changed: restart quorated and quorate-controld\n", config->source);
+		printf("%s was changed: restart quorated and quorate-controld%s\n", config->source,
+		       has_kafka ? ", and quorate-kafka" : "");
 		return true;
 	}
 	was_running = ctl_own_systemctl("is-active", "--", node);
 	if (ctl_own_restart_units(node))
-		return true;
+		return !has_kafka || ctl_own_restart_gateway(node);
 	ctl_complain("node %u does not start like that, so it gets its old configuration back: "
 		     "'journalctl -u quorated@%u' has the cause",
 		     node, node);
@@ -150,8 +167,8 @@ static enum ctl_exit expose(struct ctl_arguments *arguments)
 	if (dp_config_read(config->source, &before, &problem) != QR_OK) {
 		ctl_complain("%s", problem.text);
 	} else if (ctl_units_parse_address(arguments->own->host, &host) &&
-		   can_expose(config, &host) && is_alone(arguments->options)) {
-		after = exposed_text(before, &config->nodes[0], arguments);
+		   can_expose(arguments->options, config, &host) && is_alone(arguments->options)) {
+		after = exposed_text(before, config, arguments);
 		result = switch_to(config, before, after) ? CTL_EXIT_OK : CTL_EXIT_FAILED;
 	}
 	if (result == CTL_EXIT_OK) {

@@ -19,6 +19,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/units.h"
+#include "control/shared/tls/authority.h"
 #include "control/shared/token/invitation.h"
 #include "control/shared/token/secret.h"
 
@@ -51,12 +52,13 @@ static const char doc[] =
 	"Make this machine a node of a running cluster, through the control daemon of any node.\v"
 	"With the --code that 'quorate node invite' prints, the machine receives the configuration "
 	"and the cluster's key, "
-	"and then its share of the replicas. Run as root on a packaged machine, the command writes "
+	"and then its share of the replicas. With the third node, the logs get three replicas. Run "
+	"as root on a packaged machine, the command writes "
 	"both files to /etc/quorate, "
 	"and starts the units. Otherwise, and with --data, it writes them to DIRECTORY.\n\n"
 	"Without a code, the node hosts nothing at first. Run 'quorate node add HOST:PORT' on a "
 	"machine of the cluster beforehand. For a secured cluster, also copy its key file to "
-	"DIRECTORY/cluster.key; the daemon must then speak https.\n\n"
+	"DIRECTORY/cluster.key.\n\n"
 	"If the command is interrupted, repeat it. If you repeat it later with another --host or "
 	"--address, the node moves there.\n\n"
 	"Examples:\n"
@@ -222,6 +224,8 @@ static enum ctl_exit update_file(struct joining *joining, const char *text, bool
 	ctl_own_apply(&edited, joining->node, joining->arguments);
 	ctl_inherit(&edited, text, joining->node);
 	ctl_own_apply(&edited, joining->node, joining->arguments); /* The options prevail. */
+	if (joining->arguments->own->kafka)
+		ctl_inherit_add_kafka(&edited, joining->node);
 	joining->has_kafka = ctl_inherit_has_kafka(edited, joining->node);
 	written = strcmp(edited, text) == 0 ||
 		  ((!checks || ctl_own_is_valid(edited, joining->file)) &&
@@ -327,13 +331,18 @@ static enum ctl_exit unpack(struct joining *joining, const char *text)
 		.text = "the answer is not from the cluster that issued the code"};
 	struct seal_keyring ring;
 	char *path = ctl_heap_print("%s/" JOIN_KEY, joining->arguments->own->data);
+	char *endorsements = NULL;
 	uint32_t line;
 	bool is_stored =
 		config != NULL &&
 		seal_keyring_read((struct qr_span){(const uint8_t *)keys, (size_t)(config - keys)},
-				  &ring, &line) == QR_OK &&
-		dp_keys_store(path, &ring, &problem) == QR_OK;
+				  &ring, &line) == QR_OK;
 
+	if (is_stored) {
+		endorsements = ctl_authority_endorsements(&ring.keys[0], keys);
+		is_stored = dp_keys_store_with(path, &ring, endorsements, &problem) == QR_OK;
+	}
+	free(endorsements);
 	seal_wipe(&ring, sizeof(ring));
 	free(path);
 	if (!is_stored) {
@@ -510,7 +519,7 @@ static enum ctl_exit join(struct joining *joining)
 	if (!finish(joining))
 		return CTL_EXIT_FAILED;
 	if (arguments->own->start)
-		return ctl_launch_node(joining->file, joining->node);
+		return ctl_launch_node(joining->file, joining->node, joining->has_kafka);
 	if (joining->is_packaged) {
 		if (!ctl_own_restart_units(joining->node)) {
 			ctl_complain(
@@ -520,12 +529,9 @@ static enum ctl_exit join(struct joining *joining)
 			return CTL_EXIT_FAILED;
 		}
 		printf("this machine is node %u, and runs\n", joining->node);
-		if (joining->has_kafka && !ctl_own_start_gateway(joining->node)) {
-			printf("give its Kafka gateway a certificate, and run 'systemctl enable "
-			       "--now quorate-kafka@%u'\n",
-			       joining->node);
-		}
-		return CTL_EXIT_OK;
+		return !joining->has_kafka || ctl_own_restart_gateway(joining->node)
+			       ? CTL_EXIT_OK
+			       : CTL_EXIT_FAILED;
 	}
 	printf("this machine is node %u: start it with\n"
 	       "  quorated --config %s --node %u\n"
@@ -602,7 +608,7 @@ static const struct ctl_usage_item items[] = {
 	 CTL_AT_OWN(advertise_control), ctl_own_read_endpoint},
 	{"data", 0, "DIRECTORY", "of the node (./quorate-data); its daemon uses DIRECTORY-control",
 	 CTL_AT_OWN(data), NULL},
-	{"start", 0, NULL, "start quorated here, with a control daemon beside it",
+	{"start", 0, NULL, "start quorated here, with a control daemon and any gateway beside it",
 	 CTL_AT_OWN(start), NULL},
 	{0},
 };
