@@ -130,15 +130,19 @@ def an_offline_partition_stalls_nothing(site):
   equal(fetch(site, "busy", "lone"), (7, "m" * 200), "the deferred commit")
 
 
-def a_missed_reset_is_reported(site):
-  """If a consumer that is no member gets an offset from before a reset, the coordinator says so when the partition returns"""
+def a_missed_reset_is_kept(site):
+  """If a consumer that is no member gets an offset from before a reset, its commits fail until it starts again from the reset"""
   def miss_reset():
     equal([commit(site, group, "lone", 5) for group in ("missed", "unchanged")], [0, 0], "the commits")
     tool(site, "reset", "lone", "missed", "--to-offset", "1", "--yes")
     site.nodes.kill(3)
     offsets = [fetch(site, group, "lone")[0] for group in ("unchanged", "missed")]
     site.nodes.start(3)
-    wait_for(lambda: commit(site, "unchanged", "lone", 6) == 0 and fetch(site, "missed", "lone")[0] == 1, 60, "the partition's return")
+    wait_for(lambda: commit(site, "unchanged", "lone", 6) == 0 and "missed" in groups_of(site, "lone"), 60, "the partition's return")
+    if offsets == [5, 5]:
+      wait_for_data(reports, 60, "the report")
+      equal(commit(site, "missed", "lone", 6), UNKNOWN_MEMBER, "a commit from the old offset")
+    wait_for(lambda: fetch(site, "missed", "lone")[0] == 1, 60, "the reset offset")
     return offsets == [5, 5]
 
   def reports():
@@ -147,6 +151,7 @@ def a_missed_reset_is_reported(site):
   wait_for(miss_reset, 120, "an outage before the coordinator's next look at the offset")
   [report] = wait_for_data(reports, 60, "the report")
   check("group missed was reset to offset 1 in lone/0, but a consumer got 5 " in report, report)
+  equal(commit(site, "missed", "lone", 6), 0, "a commit after the consumer's restart")
 
 
 def a_deferred_commit_rewinds_no_later_reader(site):
@@ -243,7 +248,7 @@ def only_unused_offsets_expire(site):
   equal([fetch(site, group, "events")[0] for group in ("quiet", "native")], [1, 10], "the offsets")
 
 
-TESTS = [metadata_and_offsets_are_as_large_as_in_kafka, tools_see_the_members, an_offline_partition_stalls_nothing, a_missed_reset_is_reported,
+TESTS = [metadata_and_offsets_are_as_large_as_in_kafka, tools_see_the_members, an_offline_partition_stalls_nothing, a_missed_reset_is_kept,
          a_deferred_commit_rewinds_no_later_reader, transactions_go_on_without_their_input, a_real_consumer_skips_nothing,
          a_deferred_commit_skips_no_later_record, only_unused_offsets_expire]
 

@@ -57,12 +57,13 @@ void kafka_commit_check_given(const struct kafka_topics *topics, struct kafka_po
 	partition = kafka_topics_find_group(topics, position->partition);
 	if (partition != NULL && reply->cursor.name[0] != '\0' &&
 	    reply->cursor.offset < position->given) {
-		ctl_complain("group %s was reset to offset %" PRIu64
-			     " in %s/%u, but a consumer got %" PRIu64
-			     " while that partition was offline: stop the consumer, and reset the "
-			     "group again",
-			     reply->cursor.name, reply->cursor.offset, partition->log,
-			     partition->partition, position->given);
+		ctl_complain(
+			"group %s was reset to offset %" PRIu64
+			" in %s/%u, but a consumer got %" PRIu64
+			" while that partition was offline: its commits fail until it restarts",
+			reply->cursor.name, reply->cursor.offset, partition->log,
+			partition->partition, position->given);
+		position->stale = position->given;
 	}
 	position->given = 0;
 }
@@ -131,6 +132,12 @@ struct kafka_position *kafka_commit_stage(struct kafka_coordinator *coordinator,
 	const struct kafka_commit_partition *wanted = item->in;
 	struct kafka_committed_partition *result = item->out;
 
+	/* This would undo a reset. The error tells a consumer that it has lost its position. */
+	if (position != NULL && position->stale != 0 &&
+	    wanted->offset >= (int64_t)position->stale) {
+		result->error = KAFKA_UNKNOWN_MEMBER_ID;
+		return NULL;
+	}
 	if (note->size_bytes == 0)
 		*note = kafka_commit_note(wanted->metadata);
 	if (!needs_digest(wanted->metadata) ||
@@ -441,6 +448,10 @@ static bool answer_from_cursor(struct kafka_query *query, const struct wire_curs
 			reply->cursor.index; /* A commit may have overtaken the reply. */
 		query->is_confirming = true;
 		return false;
+	}
+	if (position != NULL && !is_tool(query, group)) { /* A consumer starts from the cursor. */
+		kafka_commit_check_given(&request->gateway->topics, position, reply);
+		position->stale = 0;
 	}
 	result->offset = exists ? (int64_t)reply->cursor.offset : -1;
 	result->metadata = kafka_pool_copy(&request->pool, metadata);

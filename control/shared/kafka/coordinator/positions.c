@@ -464,8 +464,9 @@ static bool is_abandoned(const struct kafka_position *position, const struct qr_
 		return false;
 	if (cursor->name[0] == '\0' || cursor->member != 0)
 		return !position->is_used;
+	/* A row that guards a reset must stay, because a Kafka consumer still uses the group. */
 	return position->is_exact && cursor->index > position->index &&
-	       cursor->note.size_bytes == 0;
+	       cursor->note.size_bytes == 0 && position->stale == 0;
 }
 
 /**

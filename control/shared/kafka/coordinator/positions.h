@@ -61,6 +61,7 @@ struct kafka_position {
 	bool is_writing; /* a review has begun to write a deferred offset */
 	bool is_missing; /* the gateway did not know the partition at the last review */
 	qr_offset given; /* to a consumer that is no member, and not yet checked; 0: none */
+	qr_offset stale; /* was given despite a reset, so commits from there on fail; 0: none */
 	qr_ns review_ns;
 	int32_t generation; /* in which `limit` was fetched */
 	qr_offset limit;    /* see kafka_position */
