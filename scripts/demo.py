@@ -183,7 +183,7 @@ class Demo:
             append.stdin.write(text[:half])
             append.stdin.flush()
             nodes.quorate("member", "add", "moved", "2", "3", "--kept-up", "1")
-            nodes.quorate("member", "remove", "moved", "1")
+            nodes.quorate("member", "remove", "moved", "1", "--yes")
             output, _ = append.communicate(text[half:], timeout=60)
         finally:
             if append.poll() is None:

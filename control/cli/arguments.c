@@ -36,7 +36,8 @@ const struct ctl_usage_item ctl_takes_dry_run[] = {
 	{0},
 };
 const struct ctl_usage_item ctl_takes_yes[] = {
-	{"yes", 0, NULL, "do not ask first", CTL_AT(yes), NULL}, {0}};
+	{"yes", 0, NULL, "if the change destroys something, do not ask first", CTL_AT(yes), NULL},
+	{0}};
 const struct ctl_usage_item ctl_takes_no_wait[] = {
 	{"no-wait", 0, NULL, "return once it has begun", CTL_AT(no_wait), NULL}, {0}};
 const struct ctl_usage_item ctl_takes_run_dir[] = {

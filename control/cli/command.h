@@ -40,15 +40,16 @@ struct ctl_verb {
 	const struct ctl_action *action;
 	/** Add to the body what comes from a prompt or a file. */
 	enum ctl_exit (*prepare)(struct ctl_arguments *arguments);
-	/** Asked on a terminal, after the answer to a dry run has been shown. */
-	const char *question;
-	/** Ask in the command's own way. Like `question`, it gives the command --yes. */
+	/** A loss that the user must confirm, after the answer to a dry run has been shown. */
+	const char *loss;
+	/** Or call ctl_confirm_loss in the command's own way. Either gives the command --yes. */
 	enum ctl_exit (*confirm)(const struct ctl_arguments *arguments);
 	/** Print the answer for a person. With -o json the answer is printed as it is. */
 	void (*print)(const struct ctl_arguments *arguments, json_t *answer);
 	/** Instead of `print`: print the answer in every format, and choose the exit code. */
 	enum ctl_exit (*show)(const struct ctl_arguments *arguments, json_t *answer);
 	bool follows;	     /* the action begins an operation, which the command waits for */
+	bool asks_for_name;  /* the user confirms the daemon's loss by typing the log's name */
 	bool has_no_dry_run; /* although its action has one */
 };
 

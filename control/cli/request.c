@@ -7,6 +7,7 @@
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/names.h"
 #include "control/shared/base/plain.h"
 
 #include "consensus/base/assert.h"
@@ -192,7 +193,7 @@ void ctl_request_add_items(const struct ctl_verb *verb, struct ctl_usage *usage)
 	ctl_usage_add(usage, items);
 	if (has_parameter(action, "dry_run") && !verb->has_no_dry_run)
 		ctl_usage_add(usage, ctl_takes_dry_run);
-	if (verb->question != NULL || verb->confirm != NULL)
+	if (verb->loss != NULL || verb->confirm != NULL || has_parameter(action, "confirm"))
 		ctl_usage_add(usage, ctl_takes_yes);
 	if (verb->follows)
 		ctl_usage_add(usage, ctl_takes_no_wait);
@@ -222,7 +223,8 @@ static void add_parameter(char **path, const char *name, const char *value)
 		     ctl_api_quote(value).text);
 }
 
-static char *path_of(const struct ctl_arguments *arguments, const struct ctl_action *action)
+static char *path_of(const struct ctl_arguments *arguments, const struct ctl_action *action,
+		     bool is_confirmed)
 {
 	const char *at = action->path;
 	char *path = NULL;
@@ -234,8 +236,7 @@ static char *path_of(const struct ctl_arguments *arguments, const struct ctl_act
 		add_segment(&path, brace, arguments);
 	}
 	ctl_heap_add(&path, "%s", at);
-	/* The user has typed the name, or has given --yes. */
-	if (has_parameter(action, "confirm"))
+	if (is_confirmed)
 		add_parameter(&path, "confirm", arguments->log.log);
 	QR_ASSERT(!arguments->dry_run || has_parameter(action, "dry_run"));
 	if (arguments->dry_run)
@@ -245,18 +246,17 @@ static char *path_of(const struct ctl_arguments *arguments, const struct ctl_act
 	return path;
 }
 
-enum ctl_exit ctl_request_send(const struct ctl_arguments *arguments,
-			       const struct ctl_action *action,
-			       const struct ctl_api_request *request, json_t **ret_answer)
+static enum ctl_exit send_once(const struct ctl_arguments *arguments,
+			       const struct ctl_action *action, struct ctl_api_request whole,
+			       bool is_confirmed, json_t **ret_answer)
 {
 	static const char *const methods[] = {[CTL_HTTP_GET] = "GET",
 					      [CTL_HTTP_POST] = "POST",
 					      [CTL_HTTP_PUT] = "PUT",
 					      [CTL_HTTP_PATCH] = "PATCH",
 					      [CTL_HTTP_DELETE] = "DELETE"};
-	struct ctl_api_request whole = request != NULL ? *request : (struct ctl_api_request){0};
 	json_t *empty = json_object();
-	char *path = path_of(arguments, action);
+	char *path = path_of(arguments, action, is_confirmed);
 	enum ctl_exit result;
 
 	whole.method = methods[action->method];
@@ -266,6 +266,38 @@ enum ctl_exit ctl_request_send(const struct ctl_arguments *arguments,
 	json_decref(empty);
 	free(path);
 	return result;
+}
+
+/* Only the daemon knows whether a change loses anything, so its refusal begins the question. */
+enum ctl_exit ctl_request_send(const struct ctl_arguments *arguments,
+			       const struct ctl_action *action,
+			       const struct ctl_api_request *request, json_t **ret_answer)
+{
+	const struct ctl_api_request plain =
+		request != NULL ? *request : (struct ctl_api_request){0};
+	bool asks_for_name = arguments->does != NULL && arguments->does->asks_for_name;
+	struct ctl_api_request first = plain;
+	enum ctl_exit result;
+	char *loss = NULL;
+
+	first.ret_loss = &loss;
+	result = send_once(arguments, action, first, asks_for_name && arguments->yes, ret_answer);
+	if (loss == NULL)
+		return result;
+	result = ctl_confirm_loss(arguments->yes, asks_for_name ? arguments->log.log : NULL, "%s",
+				  loss);
+	free(loss);
+	return result == CTL_EXIT_OK ? send_once(arguments, action, plain, true, ret_answer)
+				     : result;
+}
+
+void ctl_request_print_loss(const char *loss)
+{
+	char *text = ctl_names_expand(ctl_heap_print("%s", loss != NULL ? loss : ""));
+
+	if (text[0] != '\0')
+		ctl_rows_say("%s", text);
+	free(text);
 }
 
 enum ctl_exit ctl_request_plan(const struct ctl_arguments *arguments,
@@ -304,20 +336,15 @@ static enum ctl_exit confirm(struct ctl_arguments *arguments)
 	struct ctl_arguments dry = *arguments;
 	enum ctl_exit result;
 
-	if (has_parameter(verb->action, "confirm") && !ctl_confirm_can()) {
-		ctl_complain("there is no terminal to confirm the name of log '%s': use --yes to "
-			     "%s it anyway",
-			     arguments->log.log, arguments->verb);
-		return CTL_EXIT_USAGE;
-	}
 	if (verb->confirm != NULL)
 		return verb->confirm(arguments);
-	if (verb->question == NULL || arguments->options->json || !ctl_confirm_can())
+	if (verb->loss == NULL)
 		return CTL_EXIT_OK;
 	dry.dry_run = true;
-	result = send_and_show(&dry);
-	return result != CTL_EXIT_OK || ctl_confirm(NULL, "%s", verb->question) ? result
-										: CTL_EXIT_FAILED;
+	result = arguments->options->json ? ctl_request_plan(arguments, NULL, NULL)
+					  : send_and_show(&dry);
+	return result == CTL_EXIT_OK ? ctl_confirm_loss(arguments->yes, NULL, "%s", verb->loss)
+				     : result;
 }
 
 enum ctl_exit ctl_request_run(struct ctl_arguments *arguments)

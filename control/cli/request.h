@@ -14,12 +14,15 @@
 void ctl_request_add_items(const struct ctl_verb *verb, struct ctl_usage *usage);
 
 /**
- * Send an action with the path, the query and the body that the arguments give.
+ * Send an action with the path, the query and the body that the arguments give. If the daemon
+ * finds a loss, get the user's consent, and send it again.
  * @param request  says how to wait and what to print, as for ctl_api_call; or NULL.
  */
 enum ctl_exit ctl_request_send(const struct ctl_arguments *arguments,
 			       const struct ctl_action *action,
 			       const struct ctl_api_request *request, json_t **ret_answer);
+/** Print the loss that a dry run has found, unless it is NULL or empty. */
+void ctl_request_print_loss(const char *loss);
 /** Send the command's own action as a dry run. */
 enum ctl_exit ctl_request_plan(const struct ctl_arguments *arguments,
 			       const struct ctl_api_request *request, json_t **ret_answer);

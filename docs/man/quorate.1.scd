@@ -93,7 +93,7 @@ If an option takes one value and is given two, the command warns, and uses the l
 
 # COMMANDS
 
-*quorate help* _COMMAND_ prints the same text with examples, and *DETAILS* says more. A command that has *--yes* asks first on a terminal.
+*quorate help* _COMMAND_ prints the same text with examples, and *DETAILS* says more. A command that would destroy something says what, and asks first. Without a terminal it needs *--yes*.
 With *--watch*, *-o json* prints one value per line.
 
 ; scripts/check-manual --fix writes the rest of this section.
@@ -102,7 +102,7 @@ Many commands have these options:
 	- *-w*, *--watch*: again every second, until interrupted
 	- *-p*, *--partition*=_P_: one partition of the log: the same as LOG/P
 	- *--dry-run*: say what would happen, and change nothing
-	- *--yes*: do not ask first
+	- *--yes*: if the change destroys something, do not ask first
 	- *--no-wait*: return once it has begun
 
 *status* [*--watch*]
@@ -218,8 +218,8 @@ Many commands have these options:
 	- *--retention-bytes*=_SIZE_: how much of each partition is kept at least; older records are deleted; 0: no bound; a size such as 10G
 	- *--tombstone-age*=_TIME_: how long compaction keeps the record that deletes a key; 0: one day; a time such as 7d or 12h
 
-*log alter* _LOG_ [*--dry-run*]
-	Change how much of a log is kept at least, its compaction, engine or commit quorum, or add partitions. A retention of 0 sets no bound; without any bound everything is kept. Partitions cannot be removed. With more partitions, most keys go to another one, while their older records stay where they are. A reader may then get a key's new records before its old ones.
+*log alter* _LOG_ [*--dry-run*] [*--yes*]
+	Change how much of a log is kept at least, its compaction, engine or commit quorum, or add partitions. A retention of 0 sets no bound; without any bound everything is kept. The command asks first if the change would delete or compact stored records, or add partitions to a log that has records. Partitions cannot be removed. With more partitions, most keys go to another one, while their older records stay where they are. A reader may then get a key's new records before its old ones.
 	- *--force*: add partitions despite compaction or an election
 	- *--nodes*=_N,M,..._: Where the added partitions may be; default: any node. Each has as many replicas as partition 0 has voters
 	- *--partitions*=_N_: Add partitions up to this number. Most keys then go to another partition, and their older records stay where they are
@@ -229,7 +229,7 @@ Many commands have these options:
 	Delete the records before an offset or an append time, on all nodes. The other records keep their offsets. This cannot be undone, so you have to type the log's name, or use --yes. The records become unreadable at once. The nodes free their space later.
 	- *--before*=_OFFSET|TIME_: the first record to keep: an offset, or a time such as 30d, yesterday or 2026-01-31T12:00Z
 
-*log delete* _LOG_ [*--yes*]
+*log delete* _LOG_ [*--dry-run*] [*--yes*]
 	Delete a log with all its records, on all nodes. This cannot be undone, so you have to type its name, or use --yes. Every partition needs a leader, which closes it first.
 	- *--force*: delete it even if the archive lacks its end, or partitions cannot be closed; their nodes may then acknowledge appends that are lost
 	- *--unchecked*: with --force: even if other logs have no leader; their undecided transactions with this log then wait for your verdict
@@ -251,7 +251,7 @@ Many commands have these options:
 	Show a consumer group's offset, lag and member in each partition. LAG counts the records that wait for the group, and LAG TIME is the age of the oldest one. LOST counts the records that were deleted before the group processed them.
 
 *consumer-group reset* _LOG[/PARTITION] CONSUMER-GROUP_ [*--partition*] [*--dry-run*] [*--yes*]
-	Move a consumer group's offsets, so that it reads records again or skips them. Stop the group's members first. The command creates a group that does not exist.
+	Move a consumer group's offsets, so that it reads records again or skips them. Stop the group's members first. The command creates a group that does not exist, and asks first if an existing one would skip records.
 	- *--to-end*: to the end: skip all records
 	- *--to-offset*=_OFFSET_: to this offset, or to one for each partition: 0:15,1:40
 	- *--to-start*: to the first kept record
@@ -424,7 +424,7 @@ Many commands have these options:
 	- *--force*: as for *member add*
 
 *member remove* _LOG[/PARTITION] NODE..._ [*--partition*] [*--dry-run*] [*--yes*] [*--no-wait*]
-	Remove nodes from a log. They receive nothing more. A node deletes its replica of a log that was created while the cluster ran, and keeps its files of a log from the configuration file.
+	Remove nodes from a log. Removing a voter leaves fewer copies, so the command asks first. A node deletes its replica of a log that was created while the cluster ran, and keeps its files of a log from the configuration file.
 	- *--force*: as for *member add*
 
 *member replace* _LOG[/PARTITION] OLD-NODE NEW-NODE_ [*--partition*] [*--dry-run*] [*--yes*] [*--no-wait*]
@@ -848,7 +848,7 @@ See _operations/services.md_. Names and metadata may use any writing system. If 
 
 *service register*, *delete*, *list*
 	The address may begin with _https://_. *--keep* and a _COMMAND_ need a check. They renew a TTL three times per period, and register a removed instance again. On a signal, they deregister before _COMMAND_ gets SIGTERM.
-	Without a terminal, *delete* needs *--yes* if there are instances. *list* fetches 1,000 rows at a time, so a longer list is not one snapshot. *--local* reports the copy's age.
+	*delete* asks first if there are instances. *list* fetches 1,000 rows at a time, so a longer list is not one snapshot. *--local* reports the copy's age.
 
 *service describe*, *top*, *watch*
 	*describe* and *top* ask the daemons that the configuration, *--api* or the credentials name, and report the silent ones. *describe* says when and why each instance last failed.

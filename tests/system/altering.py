@@ -40,7 +40,7 @@ def cluster(is_confirmed):
 
 
 def alter(daemons, name, **settings):
-  answer = daemons.api(3).ask("patch", f"/v1/logs/{name}", settings)
+  answer = daemons.api(3).ask("patch", f"/v1/logs/{name}?confirm={name}", settings)
   return "done" if answer.status == 200 else answer.json["type"].rsplit("/", 1)[1]
 
 
@@ -91,7 +91,7 @@ def a_change_says_when_it_is_not_in_force():
   with cluster(True) as (nodes, daemons):
     nodes.quorate("log", "create", "spread", "--nodes", "1,2", "--replicas", "1", "--partitions", "2")
     nodes.kill(2)
-    done = nodes.quorate("log", "alter", "spread", "--retention-bytes", str(HIGH), check=False)
+    done = nodes.quorate("log", "alter", "spread", "--retention-bytes", str(HIGH), "--yes", check=False)
     check(done.returncode == 1 and b"NOT IN FORCE yet: node 2" in done.stderr, f"{done}")
     nodes.start(2)
     equal(alter(daemons, "spread", retention_bytes=HIGH), "done", "the repeated change")

@@ -3,7 +3,6 @@
 
 import json
 import os
-import pty
 import shutil
 import time
 
@@ -36,11 +35,6 @@ def refusals(context):
         done = nodes.quorate("archive", "enable", "--archive-key", archive.key_file, *words, check=False)
         check(done.returncode in (1, 2) and said in done.stderr.decode(), f"{words}: {done}")
     equal(daemons.api(1).ask("put", "/v1/archive", {"url": archive.url, "key": "0" * 64}).status, 401, "without credentials")
-    master, slave = pty.openpty()
-    with open(master, "r+b", 0) as terminal, open(slave, "rb", 0):
-        terminal.write(b"n\n")
-        done = nodes.quorate("archive", "enable", archive.url, "--archive-key", archive.key_file, stdin=slave, stderr=slave, check=False)
-        check(done.returncode == 1 and b"--archive-hold always" in terminal.read(4096), "the question about outages")
     archive.disable()
     check(b"archive." not in nodes.quorate("read", "_control", "--from", "start").stdout, "no record was written")
     equal(os.listdir(archive.directory), [], "the directory")
@@ -50,7 +44,7 @@ def enabling(context):
     """Enabling creates a key that no log shows, and every daemon reports a restorable time"""
     nodes, daemons, archive = context
     os.unlink(archive.key_file)
-    check(b"keep a copy" in archive.enable().stderr, "the advice")
+    check(b"keep a copy" in (said := archive.enable().stderr) and b"--archive-hold always" in said, "the advice")
     nodes.quorate("append", "demo", input=b"one\n")
     moment_s = archive.wait_restorable()
     nodes.wait_everywhere(lambda node: daemons.api(node).get("/v1/status")["archive"]["newest_ms"] >= moment_s * 1000, "the time")
@@ -74,6 +68,7 @@ def timelines(context):
     equal([second[name] for name in ("timeline", "key_id", "interval_ms", "window_ms")], [first["timeline"], first["key_id"], 500, 30 * 86400000], "settings")
     archive.enable("--new-timeline")
     third = archive.status()
+    equal(nodes.quorate("archive", "disable", check=False).returncode, 2, "the exit status without --yes")
     archive.disable()
     equal(archive.status(), {"enabled": False, "offloaded_records": 0, "problems": []}, "disabled")
     archive.enable()

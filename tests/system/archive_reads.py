@@ -228,7 +228,7 @@ def compacted(site):
   nodes.quorate("log", "create", LOG, "--nodes", "3", "--compaction", "on", "--compact-every", "1s")
   nodes.quorate("append", LOG, "--key", "k", input=b"%010000d\n" % 0 * 50 + b"last\n")
   wait_for_data(lambda: nodes.quorate("read", LOG).stdout == b"last\n", 120, "the compaction")
-  nodes.quorate("log", "alter", LOG, "--compaction", "off", "--local-bytes", "1M")
+  nodes.quorate("log", "alter", LOG, "--compaction", "off", "--local-bytes", "1M", "--yes")
   wait_for(lambda: re.search("NOT OFFLOADING: long/0 .* offset 51;", str(nodes.quorate("status", check=False))), 60, "the warning")
   nodes.quorate("log", "trim", LOG, "--before", "51", "--yes")
   site.values.clear()
@@ -247,7 +247,7 @@ def grown(site):
     return site.archive.status()["offloaded_records"] >= before + 200
 
   nodes.quorate("log", "create", "grown", "--local-bytes", "1M")
-  nodes.quorate("log", "alter", "grown", "--partitions", "2")
+  nodes.quorate("log", "alter", "grown", "--partitions", "2", "--yes")
   wait_for(is_offloaded, 120, "records are offloaded")
   read = [nodes.quorate("read", "grown", "--consumer-group", "g", "--timeout", "60", *options).stdout.split() for options in (["--count", "50"], [])]
   check(read == [values[:50], values[50:]], f"the sittings got {len(read[0])} and {len(read[1])} of {len(values)} records, or other ones")
@@ -285,7 +285,7 @@ def outage(site):
   """A deletion warns of a failing archive before it asks, and is refused; a partition that is down keeps the archive on"""
   site.server.fault = buckets.EXPIRED
   site.nodes.wait_everywhere(lambda node: "ARCHIVE FAILS" in str(site.daemons.api(node).get("/v1/archive")), "the failure")
-  check(re.search(b"(?s)the archive fails.*Type its name", said := decline_deletion(site)), said)
+  check(re.search(b"(?s)the archive fails.*to continue: ", said := decline_deletion(site)), said)
   site.nodes.quorate("append", LOG, input=b"not archived\n")
   check(b"was not deleted: the archive does not have" in (said := site.nodes.quorate("log", "delete", LOG, "--yes", check=False).stderr), said)
   site.nodes.kill(3)

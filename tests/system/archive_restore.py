@@ -328,7 +328,7 @@ def settings_travel():
     equal(json.loads(plan.stdout)["settings"]["retention_bytes"], 64 << 20, "the retention of a restored section")
     archive.enable(interval="1h")
     busy = time.time()
-    nodes.quorate("log", "alter", "orders", "--retention-bytes", "1K")
+    nodes.quorate("log", "alter", "orders", "--retention-bytes", "1K", "--yes")
     nodes.quorate("log", "create", "later")
     archive.enable(interval="200ms")
     archive.wait_restorable()

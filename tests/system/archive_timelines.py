@@ -116,7 +116,7 @@ def expect_damage_reported(site, timeline):
   trim(site, site.ends[1])
   await_sweep(site)
   equal(len(site.archive.status()["problems"]), 1, "the warnings")
-  check(b"Type its name" in (said := decline_deletion(site)) and b"archive" not in said, said)
+  check(b"to continue: " in (said := decline_deletion(site)) and b"archive" not in said, said)
   equal(first_offset(site, site.first), 0, "the first archived offset while the points are damaged")
   site.server.objects.update(points)
 

@@ -93,7 +93,7 @@ def slow_pipe():
     pad(nodes, "ballast", 24)
     with nodes.popen("backup", nodes.data(1), stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as backup:
       data = backup.stdout.read(4096)
-      nodes.quorate("log", "alter", "credits", "--partitions", "3")
+      nodes.quorate("log", "alter", "credits", "--partitions", "3", "--yes")
       nodes.quorate("log", "delete", "doomed", "--yes")
       transfer(nodes, range(20, 40))
       for log in ("short", "debits"):

@@ -273,7 +273,7 @@ def growth():
       environment = {**os.environ, "QUORATE_TEST_GROWTH": "1", "QUORATE_TEST_ENDPOINTS": nodes.endpoints(), "QUORATE_TEST_CLUSTER": nodes.name}
       with nodes.popen_other(go_test(), "-test.run=TestGrowth", stdout=subprocess.PIPE, env=environment) as other:
         equal((producer.partitions, other.stdout.readline()), (1, b"1\n"), "the first counts")
-        nodes.quorate("log", "alter", "growing", "--partitions", "3")
+        nodes.quorate("log", "alter", "growing", "--partitions", "3", "--yes")
         wait_for(lambda: producer.partitions == 3, 30, "Python's new count")
         equal(other.stdout.read(), b"PASS\n", "the end of Go's half")
     equal(producer.partitions, 3, "the count after the close")

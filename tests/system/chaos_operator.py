@@ -135,7 +135,7 @@ class Operator:
     yield from self.insist("role", "alter", *APP)
 
   def change_retention(self):
-    yield from self.insist("log", "alter", "kept", "--retention-bytes", self.draw.choice(("4M", "8M")))
+    yield from self.insist("log", "alter", "kept", "--retention-bytes", self.draw.choice(("4M", "8M")), "--yes")
 
   def change_engine(self):
     yield from self.insist("log", "alter", self.draw.choice(sorted(self.logs)), "--engine", self.draw.choice(("raft", "paxos")))

@@ -67,10 +67,10 @@ def compaction(nodes):
   nodes.quorate("append", "table", "-K", ":", input=b"b:2\n")
   await_offsets(nodes, "table", [0, 3, 4])
   step(nodes, 0)
-  nodes.quorate("log", "alter", "table", "--compact-after", "1s", "--tombstone-age", "1s")
+  nodes.quorate("log", "alter", "table", "--compact-after", "1s", "--tombstone-age", "1s", "--yes")
   nodes.quorate("append", "table", "-K", ":", input=b"b:3\n")
   await_offsets(nodes, "table", [0, 5])
-  nodes.quorate("log", "alter", "table", "--retention-age", "1s")
+  nodes.quorate("log", "alter", "table", "--retention-age", "1s", "--yes")
   await_offsets(nodes, "table", [])
 
 
@@ -131,7 +131,7 @@ def added_partitions(nodes):
   nodes.quorate("log", "create", "grown", *COMPACTED, "--retention-age", "7d")
   nodes.quorate("append", "grown", "-K", ":", input=b"a:1\n")
   step(nodes, 30)
-  nodes.quorate("log", "alter", "grown", "--partitions", "2", "--force")
+  nodes.quorate("log", "alter", "grown", "--partitions", "2", "--force", "--yes")
   nodes.quorate("append", "grown", "-p", "1", "-K", ":", input=b"a:1\n")
   for days, newest in ((30, 2), (0, 4)):
     step(nodes, days)

@@ -35,7 +35,7 @@ def create(site, log, *options):
 
 
 def alter(site, log, *options):
-  site.nodes.quorate("log", "alter", log, *options)
+  site.nodes.quorate("log", "alter", log, *options, "--yes")
 
 
 def append(site, log, records, *options):

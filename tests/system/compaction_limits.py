@@ -62,7 +62,7 @@ def slow_readers(site):
                "kcat": lines_of("kcat", "-b", site.bootstrap(), "-C", "-t", "users", "-e", "-X", "queued.max.messages.kbytes=1024")}
     first = {name: next(reader) for name, reader in readers.items()}
     nodes.quorate("append", "users", "-K", ":", input=b"".join(b"%d:%d new\n" % (key, key) for key in range(KEYS) if key % 100))
-    nodes.quorate("log", "alter", "users", *COMPACTED)
+    nodes.quorate("log", "alter", "users", *COMPACTED, "--yes")
     wait_for_data(lambda: nodes.quorate("read", "users", "--from", "1", "--count", "1").stdout.startswith(b"100 "), 120, "the compaction")
     counts = {name: len({line.split()[0] for line in (first[name], *reader)}) for name, reader in readers.items()}
   equal(counts, dict.fromkeys(readers, KEYS), "the keys of each reader")
@@ -74,7 +74,7 @@ def a_full_table(site):
   nodes.quorate("log", "create", "crowded")
   for number in range(128):
     nodes.quorate("consumer-group", "reset", "crowded", f"g{number}", "--to-start")
-  nodes.quorate("log", "alter", "crowded", *COMPACTED)
+  nodes.quorate("log", "alter", "crowded", *COMPACTED, "--yes")
   for value in (b"1", b"2"):
     nodes.quorate("append", "crowded", "--key", "k", input=b"%0100000d\n" % 0 * 50 + value + b"\n")
     wait_for_data(lambda: nodes.quorate("read", "crowded").stdout == value + b"\n", 120, "the compaction")
@@ -90,7 +90,7 @@ def a_failure(site):
   nodes = site.nodes
   nodes.quorate("log", "create", "bulky")
   Producer(nodes, log="bulky").append_opaque()
-  nodes.quorate("log", "alter", "bulky", *COMPACTED)
+  nodes.quorate("log", "alter", "bulky", *COMPACTED, "--yes")
   wait_for(lambda: b"compaction of bulky/0" in nodes.quorate("status", check=False).stderr, 60, "the status names the partition")
   done = nodes.quorate("status", "-o", "json", check=False)
   check(done.returncode == 3 and "offset 0, whose batch cannot be decoded" in str(json.loads(done.stdout)["problems"]), f"the status: {done}")

@@ -54,7 +54,7 @@ def write(site, log, values, codec):
 
 
 def compact(nodes, log, *options):
-  nodes.quorate("log", "alter", log, "--compaction", "with-retention", "--compact-every", "1s", *options)
+  nodes.quorate("log", "alter", log, "--compaction", "with-retention", "--compact-every", "1s", *options, "--yes")
 
 
 def codecs(site):

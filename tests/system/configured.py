@@ -41,7 +41,7 @@ def members_of_the_control_log(world):
     nodes.quorate("member", "add", "_control", "4", "--kept-up", "0.2")
     nodes.quorate("member", "transfer", "_control", "4")
     equal(nodes.leader("_control"), 4, "the leader")
-    nodes.quorate("member", "remove", "_control", "4")
+    nodes.quorate("member", "remove", "_control", "4", "--yes")
     check(nodes.leader("_control") != 4, "node 4 still leads")
 
 
@@ -64,9 +64,9 @@ def a_dry_run_knows_of_the_drain(world):
 def a_standby_stays(world):
     """A node on standby stays so when its log enters the control log, and --no-wait leaves it a learner"""
     nodes, daemons = world
-    nodes.quorate("log", "alter", "demo", "--retention-age", "7d")
+    nodes.quorate("log", "alter", "demo", "--retention-age", "7d", "--yes")
     nodes.quorate("member", "add", "demo", "5", "--learner")  # takes the driver several looks
-    nodes.quorate("member", "remove", "demo", "5")
+    nodes.quorate("member", "remove", "demo", "5", "--yes")
     nodes.quorate("log", "create", "later")
     equal(daemons.api(1).get("/v1/groups/1?fresh=1")["nodes"], [1, 2, 3, 4, 5], "its hosts")
     nodes.quorate("member", "add", "demo", "4", "--no-wait")

@@ -63,7 +63,7 @@ def resets(site):
                                 ("orders", ["--to-time", site.between], [10, 10, 10]),
                                 ("orders", ["--to-offset", "7"], [7, 7, 7]), ("orders/1", ["--to-start"], [7, 0, 7]),
                                 ("orders", ["--to-offset", "0:3,2:12"], [3, 0, 12])]:
-        group(site, "reset", log, "billing", *target)
+        group(site, "reset", log, "billing", *target, "--yes")
         equal(offsets(group(site, "describe", "orders", "billing")), wanted, f"after {log} {target}")
     for status, says, *arguments in [(1, "partition 0 has no offset 11", "orders", "billing", "--to-offset", "11"),
                                      (1, "partition", "orders", "billing", "--to-offset", "0:1,9:1"),
@@ -98,7 +98,7 @@ def members(site):
         equal(len(reader.stdout.readlines()), 18, "records after the reset")
     wait_for(lambda: group(site, "list", "orders")[0]["members"] == 0, 60, "the member has left")
     group(site, "delete", "orders", "billing", "--dry-run")
-    equal(offsets(group(site, "delete", "orders", "billing")), [10, 11, 12], "what was deleted")
+    equal(offsets(group(site, "delete", "orders", "billing", "--yes")), [10, 11, 12], "what was deleted")
     refused(site, 1, "has no consumer group", "delete", "orders", "billing")
 
 
@@ -121,7 +121,7 @@ def roles(site):
         options = as_client(site, role, role)
         equal([row["group"] for row in group(site, "list", **options)], ["other", "billing"], f"what {role} sees")
         check(group(site, "describe", "orders", "billing", **options)["lag_ms"] > 0, f"the lag in time for {role}")
-        refused(site, 1, "right", "delete", "orders", "billing", **options)
+        refused(site, 1, "right", "delete", "orders", "billing", "--yes", **options)
     equal(site.nodes.quorate("read", "orders", check=False, **options).returncode, 1, "the operator's read")
     for name, status in [("billing", 0), ("orders", 1)]:
         equal(site.nodes.quorate("auth", "can-i", "consume", name, check=False, **worker).returncode, status, name)
@@ -134,7 +134,7 @@ def over_http(site):
     equal(api.ask("get", path).problem, "no-such-consumer-group", "after the dry run")
     for body, wanted in [({"time": site.between}, "0:10,1:10,2:10"), ({"to": "start"}, "0:0,1:0,2:0"),
                          ({"offset": 3, "partition": 1}, "0:0,1:3,2:0")]:
-        equal((api.ask("put", path, body).status, api.get(path)["position"]), (200, wanted), f"after {body}")
+        equal((api.ask("put", path + "?confirm=orders", body).status, api.get(path)["position"]), (200, wanted), f"after {body}")
     seen = []
     for _ in range(3):
         page = api.ask("get", f"/v1/logs/orders/records?limit=11&from={api.get(path)['position']}", headers=callers.PAGE).json
@@ -156,7 +156,7 @@ def over_http(site):
             answer = api.ask(method, f"/v1/logs/{other}", body)
             check(answer.problem == "forbidden" and lacks in answer.json["detail"], f"{method} {other}: {answer}")
     equal(api.ask("put", path, {"position": "0:9"}).status, 200, "a commit that goes back")
-    equal([api.ask("delete", path + query).status for query in ("?dry_run=1", "", "")], [200, 200, 404], "the deletions")
+    equal([api.ask("delete", path + query).status for query in ("?dry_run=1", "?confirm=orders", "?confirm=orders")], [200, 200, 404], "the deletions")
 
     def audited():
         records = site.local().ask("get", "/v1/audit?limit=1000", headers=callers.PAGE).json["records"]
@@ -205,7 +205,7 @@ def an_outage(site):
         equal([row["lag_records"] for row in json.loads(done.stdout)], [111 - 10 ** lost], "the lag in the list")
     finally:
         nodes.start(node)
-    group(site, "delete", "spread", "torn")
+    group(site, "delete", "spread", "torn", "--yes")
     nodes.quorate("log", "delete", "spread", "--yes")
 
 
@@ -217,9 +217,9 @@ def backups(site):
 
     nodes = site.nodes
     group(site, "reset", "demo", "recent", "--to-end")
-    group(site, "reset", "orders", "billing", "--to-offset", "0:1,1:2,2:3")
+    group(site, "reset", "orders", "billing", "--to-offset", "0:1,1:2,2:3", "--yes")
     group(site, "reset", "orders", "deleted", "--to-end")
-    group(site, "delete", "orders", "deleted")
+    group(site, "delete", "orders", "deleted", "--yes")
     before = all_offsets()
     equal(before, {("demo", "ahead"): "0:1234", ("demo", "other"): "0:0", ("demo", "recent"): "0:5000",
                    ("orders", "billing"): "0:1,1:2,2:3"}, "the groups")
@@ -231,7 +231,7 @@ def backups(site):
     path = os.path.join(nodes.directory, "backup")
     said = nodes.quorate_log("backup", nodes.data(2), "-o", path)
     check(int(re.search(r"group 1: .*from offset (\d+) on", said)[1]) > 1700, f"the backup has the old commits: {said}")
-    group(site, "reset", "orders", "billing", "--to-end")
+    group(site, "reset", "orders", "billing", "--to-end", "--yes")
     site.daemons.kill(1)
     nodes.kill_all()
     for node in nodes.nodes:
@@ -274,6 +274,8 @@ def on_the_page():
         browser.click("[name=to][value=offset]")
         browser.press("tab", "1200", "tab", "1")
         look(browser, "^Partition 1: from 0 to 1,200, which skips 1,200 records$", "#foresight")
+        look(browser, "would skip 1,200 records", "#loss")
+        browser.click("#accept")
         browser.click("#buttons .primary")
         wait_rows(r"partition 0\s+–\s+0\s+1,500\s", r"partition 1\s+–\s+1,200\s+300\s")
         for width, scheme in [(min(WIDTHS), "light"), (max(WIDTHS), "dark")]:

@@ -34,7 +34,7 @@ def ended(daemons, node, operation):
 
 def change(daemons, node, log="demo", **body):
     """Ask for a change of members; the answer."""
-    return daemons.api(node).ask("post", f"/v1/logs/{log}/members", body)
+    return daemons.api(node).ask("post", f"/v1/logs/{log}/members?confirm={log}", body)
 
 
 def change_and_wait(daemons, node, log="demo", **body):
@@ -67,6 +67,7 @@ def grow_and_shrink(daemons):
         change_and_wait(daemons, 2, verb="add", nodes=[4, 5], kept_up_s=0.5)
         wait_voters(daemons, 3, [1, 2, 3, 4, 5])
         change_and_wait(daemons, 3, verb="remove", nodes=[1, 2])
+        equal(daemons.api(4).ask("post", "/v1/logs/demo/members", {"verb": "remove", "nodes": [4]}).problem, "not-confirmed", "an unconfirmed removal")
         change_and_wait(daemons, 4, verb="remove", nodes=[4])
         change_and_wait(daemons, 4, verb="replace", old=5, nodes=[1], kept_up_s=0.5)
         wait_voters(daemons, 5, [1, 3])

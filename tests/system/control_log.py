@@ -40,7 +40,7 @@ def one_waits(nodes):
     equal(nodes.replicas(LOG)[4]["last"], 0, "entries of node 4, which waits")
     nodes.quorate("member", "add", LOG, "4")
     nodes.wait_caught_up(4, LOG)
-    nodes.quorate("member", "remove", LOG, "4")
+    nodes.quorate("member", "remove", LOG, "4", "--yes")
 
 
 def it_survives(nodes):

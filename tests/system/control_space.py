@@ -59,7 +59,7 @@ def it_is_bounded(daemons):
         equal(daemons.stop(1), 0, "exit code")
         daemons.start(1)
     wait_for(lambda: nodes.replicas(LOG)[1]["log_bytes"] < 14 * MIB, PATIENCE_S, "24 MiB of records take less than 14")
-    nodes.quorate("log", "alter", "demo", "--retention-bytes", "9M")
+    nodes.quorate("log", "alter", "demo", "--retention-bytes", "9M", "--yes")
 
 
 def absent_daemons_catch_up(daemons):
@@ -207,7 +207,7 @@ def full_disks_take_a_trim():
     """Full disks refuse more partitions and take a trim, after which the log grows"""
     with cluster_on_images() as (daemons, disks):
         nodes = daemons.cluster
-        growth, line = ("log", "alter", "big", "--partitions", "2"), b"x" * 60000 + b"\n"
+        growth, line = ("log", "alter", "big", "--partitions", "2", "--yes"), b"x" * 60000 + b"\n"
         nodes.quorate("log", "create", "big")
         for _ in range(10):  # A replica skips a snapshot while it is writing the previous one.
             nodes.quorate("append", "big", input=line * 50)

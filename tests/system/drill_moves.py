@@ -68,7 +68,7 @@ def alter(operator):
   log.expire(time.time())
   words = ("log", "alter", name, "--retention-bytes", log.retention_bytes)
   if operator.chance(0.2):
-    operator.interrupt(*words)
+    operator.interrupt(*words, "--yes")
   operator.achieve(*words)
   operator.append(name, 0, 20)
 

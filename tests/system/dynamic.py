@@ -173,7 +173,7 @@ def a_host_comes_and_goes(nodes):
     tell(nodes, opening(group, "moves", founders="1,2"))
     admit(nodes, "moves", 3)
     nodes.wait_caught_up(3, "moves")
-    nodes.quorate("member", "remove", "moves", "1")
+    nodes.quorate("member", "remove", "moves", "1", "--yes")
     tell(nodes, opening(group, "moves", hosts="2,3", founders="1,2"))
     wait_for(lambda: not os.path.exists(folder(nodes, 1, group)), 60, "the files of node 1 removed")
     # It was a founder, and has forgotten what it promised: it may neither begin as one again nor vote.

@@ -235,7 +235,7 @@ def added_partitions(_):
       election.campaign()
       refused = nodes.quorate("log", "alter", "grown", "--partitions", "2", check=False)
       check(refused.returncode == FAILED and b"has an election" in refused.stderr, f"{refused}")
-      nodes.quorate("log", "alter", "grown", "--partitions", "2", "--force")
+      nodes.quorate("log", "alter", "grown", "--partitions", "2", "--force", "--yes")
     with connect(nodes) as later:
       check("one partition" in (said := str(error_of(lambda: later.election("grown").campaign()))), said)
 

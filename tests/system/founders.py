@@ -59,7 +59,7 @@ def test_moved_logs():
     for verb, log, *numbers in (("replace", "demo", "1", "4"), ("replace", "lone", "1", "4"), ("add", "grown", "3", "4")):
       nodes.quorate("member", verb, log, *numbers, "--kept-up", "0.1")
     for log in ("demo", "grown"):
-      nodes.quorate("member", "remove", log, "2")
+      nodes.quorate("member", "remove", log, "2", "--yes")
     daemons.close()
     nodes.stop()
     replace_disks(nodes, 1, 2)
@@ -108,7 +108,7 @@ def test_control_log():
       begin_control_log(nodes)
       daemons.start()
       daemons.wait_ready()
-      nodes.quorate("log", "alter", "orders", "--retention-age", "30d")
+      nodes.quorate("log", "alter", "orders", "--retention-age", "30d", "--yes")
 
 
 def test_control_log_diverged():

@@ -106,7 +106,7 @@ def a_hung_disk(site):
 
 def a_change_beside_a_hung_disk(site):
   """A node's disk hangs, and the node must store a changed log"""
-  hang_disk(site, lambda: site.nodes.quorate("--api", f"http://{site.daemons.address(1)}", "log", "alter", "demo", "--retention-age", "9d"))
+  hang_disk(site, lambda: site.nodes.quorate("--api", f"http://{site.daemons.address(1)}", "log", "alter", "demo", "--retention-age", "9d", "--yes"))
 
 
 def a_full_disk(site):

@@ -341,7 +341,7 @@ def more_partitions(site):
     with log.stream() as events:
         log.add(b"a")
         take(events, 1)
-        site.change("patch", "/v1/logs/growing", {"partitions": 70})
+        site.change("patch", "/v1/logs/growing?confirm=growing", {"partitions": 70})
         wait_for(lambda: log.post(b"b", partition=69).status == 200, 60, "an append to the last partition")
         equal(take(events, 1)[0][1], "b", "the stream")
         position = next(events)[0]  # so many partitions have an id only after a burst

@@ -50,7 +50,7 @@ def other_daemons(site):
         check(is_replay(post(site, 2, *request)), f"no replay of {request[1]}")
         path, key, body = request
         equal(post(site, 3, path, key, body + b"\n").problem, "id-taken", f"another body for {key}")
-    site.change("patch", "/v1/logs/spread", {"partitions": 3})
+    site.change("patch", "/v1/logs/spread?confirm=spread", {"partitions": 3})
     site.daemons.close()
     site.nodes.kill_all()
     site.nodes.start()
@@ -107,7 +107,7 @@ def killed_daemon(site):
 def fenced_home(site):
     """A fence at the key's home stops only the requests that have records for that partition."""
     log = Log(site, "fenced")  # so every key has its home in partition 0
-    site.change("patch", "/v1/logs/fenced", {"partitions": 2})
+    site.change("patch", "/v1/logs/fenced?confirm=fenced", {"partitions": 2})
     site.nodes.leader("fenced", partition=1)
     path = log.url({"key_separator": ":"})
     log.add(lines("probe"), key_separator=":")
@@ -165,7 +165,7 @@ def compacted_and_restored(site):
     requests = [(path, name, (name.encode() * 5000 + b"\n") * 100) for name in ("first", "second")] + [(path, "last", b"last")]
     for request in requests:
         equal(post(site, 1, *request).status, 200, request[1])
-    nodes.quorate("log", "alter", "table", "--compaction", "on", "--compact-every", "1s")
+    nodes.quorate("log", "alter", "table", "--compaction", "on", "--compact-every", "1s", "--yes")
     wait_for(lambda: nodes.quorate("read", "table").stdout == b"last\n", 120, "the compaction")
     check(all(is_replay(post(site, 2, *request)) for request in requests), "no replay after the compaction")
     backup = f"{nodes.directory}/backup"

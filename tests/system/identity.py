@@ -85,7 +85,7 @@ def it_is_secured(world):
     with load(world, "before"):
         check("any caller, until" in world.operator.run("auth", "enable", "--mode", "both"), "who has access in between")
         check("takes the last step" in world.nodes.status()["security"][0], "no warning in between")
-        check("who can read the key file" in world.operator.run("auth", "enable"), "who has access")
+        check("who can read the key file" in world.operator.run("auth", "enable", "--yes"), "who has access")
     equal(world.operator.ask("auth", "enable")["mode"], "required", "the mode, at a second call")
     status = world.nodes.status()
     equal((status["security"], {node["mode"] for node in status["nodes"]}), ([], {"required"}), "status")
@@ -144,7 +144,7 @@ def a_program_is_held_to_its_role(world):
     with Stream(As(shop), "shop", log="orders", rate=1000) as stream:
         world.nodes.wait_progress("orders")
         revoked_ns = time.monotonic_ns()
-        world.ada.run("client", "delete", "shop")
+        world.ada.run("client", "delete", "shop", "--yes")
         equal(stream.process.wait(PATIENCE_S), 1, "exit code of the program")
         ended_s = (time.monotonic_ns() - revoked_ns) / 1e9
     with open(stream.output, encoding="utf-8") as output, open(stream.errors, encoding="utf-8") as errors:
@@ -177,7 +177,7 @@ def a_local_user_needs_no_login(world):
         check("LEADER" in run(60001, *place, "log", "describe", "orders"), "no description")
     check("append" in run(60001, "--config", nodes.config, "append", "orders", status=1), "the right that it lacks")
     run(60002, "--config", nodes.config, "read", "orders", status=1)
-    world.ada.run("user", "delete", "local")
+    world.ada.run("user", "delete", "local", "--yes")
 
 
 def tokens_come_and_go(world):
@@ -294,7 +294,7 @@ def all_is_in_the_audit(world):
     with world.operator.popen("audit", "--follow", stdout=subprocess.PIPE, text=True) as follower:
         try:
             follower.stdout.readline()
-            world.operator.run("user", "delete", "ada")
+            world.operator.run("user", "delete", "ada", "--yes")
             check(any("/v1/users/ada" in line for line in follower.stdout), "--follow has ended")
         finally:
             follower.kill()

@@ -122,7 +122,7 @@ def another_one_joins(nodes, daemons):
     """A machine joins at the address of a removed node that logs began on; its file has today's retention"""
     daemons.stop(1)
     wait_for(lambda: 1 not in hosts_of_control(nodes, 2), PATIENCE_S, "node 1 is no host of the control log")
-    nodes.quorate("log", "alter", "demo", "--retention-age", "7d")
+    nodes.quorate("log", "alter", "demo", "--retention-age", "7d", "--yes")
     newcomer = Newcomer(nodes, 5, seed=2)
     newcomer.host = nodes.host(1)
     try:

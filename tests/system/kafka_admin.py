@@ -27,7 +27,7 @@ LOGS = ("events:partitions=2", "other")
 SETTINGS = {"control": {"nodes": "1,2,3", "spare": "16"}, "dataplane": {"election_timeout_ms": "400", "heartbeat_ms": "100"}}
 OUT_OF_RANGE, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, TIMED_OUT, NOT_COORDINATOR, INVALID_TOPIC = 1, 3, 5, 7, 16, 17
 EXISTS, INVALID_PARTITIONS, INVALID_REPLICAS, INVALID_ASSIGNMENT, INVALID_CONFIG = range(36, 41)
-INVALID_REQUEST, POLICY, NON_EMPTY_GROUP, GROUP_NOT_FOUND, SUBSCRIBED = 42, 44, 68, 69, 86
+INVALID_GROUP, INVALID_REQUEST, POLICY, NON_EMPTY_GROUP, GROUP_NOT_FOUND, SUBSCRIBED = 24, 42, 44, 68, 69, 86
 TOPIC, BROKER = 2, 4
 TEXT = String("utf-8")
 
@@ -229,6 +229,24 @@ def deleting_records(site):
     equal(trim(0, -1), (4, 0), "a trim to the end")
 
 
+def guarantees(site):
+  """A client lowers a retention unasked, but cannot harm the gateways' logs, an election or a state machine's outputs"""
+  equal(create(site, new_topic("elected")), [(0, None)], "the creation")
+  site.nodes.quorate("append", "elected", input=b"old\n")
+  equal(ask(site, AlterConfigsRequest[0]([(TOPIC, "elected", [("retention.ms", "1")])], False)).resources[0][0], 0, "a lower retention")
+  with site.nodes.popen("elect", "elected", "--", "sh", "-c", "echo; exec sleep 600", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as candidate:
+    try:
+      candidate.stdout.readline()
+      equal(ask(site, CreatePartitionsRequest[0]([("elected", (2, None))], 30000, False)).topic_errors[0][1], POLICY, "more partitions")
+    finally:
+      candidate.terminate()
+  commit = OffsetCommitRequest[2]("quorate.outputs", -1, "", -1, [("elected", [(0, 1, "")])])
+  equal(ask(site, commit, site.coordinator("quorate.outputs")).topics, [("elected", [(0, INVALID_GROUP)])], "a commit for a machine's outputs")
+  wait_for(lambda: replicas_of(site, "kafka.groups"), 60, "the log of the groups")
+  equal(ask(site, DeleteRecordsRequest([("kafka.groups", [(0, -1)])], 30000)).f1[0][1][0][2], POLICY, "a trim of that log")
+  equal(ask(site, DeleteTopicsRequest[3](["kafka.groups"], 30000)).topic_error_codes, [("kafka.groups", POLICY)], "its deletion")
+
+
 def deleting_groups(site):
   """Offsets and groups are deleted, but not under a member of either protocol"""
   node = site.coordinator("billing")
@@ -301,4 +319,4 @@ def with_a_dead_node(site):
 if __name__ == "__main__":
   tap.keep_mounts_private()
   tap.run([without_a_daemon, life_of_a_topic, placement, many_topics, wrong_topics, without_memory, refused_settings, settings, deleting_records,
-           deleting_groups, automatic_creation, with_a_dead_node], running)
+           guarantees, deleting_groups, automatic_creation, with_a_dead_node], running)

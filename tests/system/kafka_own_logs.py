@@ -59,7 +59,7 @@ def absent_node(site):
   nodes.kill(3)
   nodes.wait_new_leader(3, "_control")
   nodes.quorate("log", "create", "late")
-  nodes.quorate("log", "alter", "late", "--partitions", "2")
+  nodes.quorate("log", "alter", "late", "--partitions", "2", "--yes")
   nodes.quorate("append", "late", "--partition", "1", input=b"before\n")
   nodes.start(3)
   site.daemons.start(3)

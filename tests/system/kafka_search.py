@@ -105,7 +105,7 @@ def compacted(site):
     site.nodes.quorate("log", "create", topic)
     search(site, topic, 0)
     times = fill(site, topic, compression)
-    site.nodes.quorate("log", "alter", topic, "--compaction", "on", "--compact-every", "1s")
+    site.nodes.quorate("log", "alter", topic, "--compaction", "on", "--compact-every", "1s", "--yes")
     wait_for(lambda topic=topic: search(site, topic, 0)[1] == 4, 120, "a base")
     compare(site, topic, {offset: at for offset, at in times.items() if offset >= 4})
 

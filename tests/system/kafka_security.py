@@ -382,7 +382,7 @@ def daemons_act_for_sessions(site):
 
 def compaction(site):
   """The daemons compact a log of the configuration file, and leave the cluster's own logs alone"""
-  site.nodes.quorate("log", "alter", "orders", "--compaction", "on", "--compact-every", "1s")
+  site.nodes.quorate("log", "alter", "orders", "--compaction", "on", "--compact-every", "1s", "--yes")
   for turn in range(150):  # so that the control log exceeds a quarter of a segment
     site.change("patch", "/v1/logs/secret", {"retention_age_ms": 10 ** 9 + turn})
   site.nodes.quorate("append", "orders", "-K", ":", input=b"price:first\n")

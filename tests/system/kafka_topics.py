@@ -79,7 +79,7 @@ def reading_back(site):
   equal([described(site, "every", node=node) for node in site.nodes.nodes], [EVERY] * 3, "the settings")
   with site.connect() as connection:
     equal(connection.produce("every", batch(b"late", times_ms=[1 << 60])), (0, 0), "a timestamp without a bound")
-  site.nodes.quorate("log", "alter", "every", "--retention-age", "1h", "--record-max", "0")
+  site.nodes.quorate("log", "alter", "every", "--retention-age", "1h", "--record-max", "0", "--yes")
   equal(described(site, "every").items() ^ EVERY.items(), {("retention.ms", "-1"), ("retention.ms", "3600000"), ("max.message.bytes", "2147483647")}, "changes")
 
 
@@ -163,7 +163,7 @@ def append_time(site):
   check(before_ms <= times_ms[0], f"the times {times_ms}")
   produce(3, 2)
   verify([0, 1, 2, 3])
-  site.nodes.quorate("log", "alter", "stamped", "--compaction", "on", "--compact-every", "1s")
+  site.nodes.quorate("log", "alter", "stamped", "--compaction", "on", "--compact-every", "1s", "--yes")
   wait_for_data(lambda: len(read(site, "stamped")) == 2, 120, "compaction")
   verify([1, 3])
 

@@ -183,7 +183,7 @@ def operator(site):
   equal(producer.send("operated", b"dropped"), 0, "the batch")
   [listed] = [one for one in json.loads(site.nodes.quorate("transaction", "list", "-o", "json").stdout) if one["name"] == "operated"]
   equal([part["state"] for part in listed["parts"]], ["open", "open"], "the states of the parts")
-  equal(site.nodes.quorate("transaction", "resolve", listed["id"]).stdout.decode(), f"transaction {listed['id']} was aborted\n", "the outcome")
+  equal(site.nodes.quorate("transaction", "resolve", listed["id"], "--yes").stdout.decode(), f"transaction {listed['id']} was aborted\n", "the outcome")
   equal((producer.end(True), visible(site, "operated")), (FENCED, []), "the producer's commit, and the records")
 
 

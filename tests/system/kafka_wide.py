@@ -140,7 +140,7 @@ def retained(site):
   fill(producer, b"retained")
   refused = nodes.quorate("log", "trim", last, "--before", str(nodes.end("wide", WIDTH - 1)), "--yes", check=False)
   check(refused.returncode != 0 and b"transaction" in refused.stderr, f"the trim: {refused}")
-  nodes.quorate("log", "alter", "wide", "--retention-age", "1s")
+  nodes.quorate("log", "alter", "wide", "--retention-age", "1s", "--yes")
   wait_for(lambda: not nodes.quorate("read", last, "--timeout", "1", check=False).stdout, 120, "the earlier records expire")
   time.sleep(3)  # The transaction's records are now older than the retention.
   nodes.quorate("log", "alter", "wide", "--retention-age", "0")

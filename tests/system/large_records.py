@@ -136,7 +136,7 @@ def compaction(site):
   rows = [(b"a", value(0, 3 * MIB)), (value(1, 2 * MIB), b"old"), (b"b", b"small"), (b"a", value(2, 5 * MIB)), (value(1, 2 * MIB), b""),
           (b"c", value(3, 600000))]
   site.nodes.quorate("append", "table", "--key-separator", " ", input=b"\n".join(b" ".join(row) for row in rows))
-  site.nodes.quorate("log", "alter", "table", "--record-max", "0", "--compaction", "on", "--compact-every", "1s")
+  site.nodes.quorate("log", "alter", "table", "--record-max", "0", "--compaction", "on", "--compact-every", "1s", "--yes")
   survivors = digests(one for _, one in rows[2:])
   wait_for_data(lambda: read(site, "table") == survivors, 120, "compaction")
   equal(consume(site, "table", 4), survivors, "what librdkafka reads")

@@ -116,7 +116,7 @@ def events_are_whole_after_a_restart(world: World) -> None:
     heir = leader % 3 + 1
     said = run(world, "member", "transfer", "demo", str(heir))
     check(f"demo/0: node {heir} leads, instead of node {leader}" in said, said)
-    run(world, "member", "remove", "demo", "3")
+    run(world, "member", "remove", "demo", "3", "--yes")
     run(world, "member", "add", "demo", "3")
     before = run(world, "events", "-o", "json")
     moved = [event["args"] for event in map(json.loads, before.splitlines()) if event["type"] == "member.change"]

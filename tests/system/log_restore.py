@@ -35,7 +35,7 @@ def deleted(site):
   """A log that was deleted a moment ago returns with its last records, its consumer group and its last settings"""
   nodes = site.nodes
   site.change("post", "/v1/logs", {"log": "team.a", "partitions": 2, "properties": {"owner": "tina"}})
-  nodes.quorate("log", "alter", "team.a", "--retention-age", "7d")
+  nodes.quorate("log", "alter", "team.a", "--retention-age", "7d", "--yes")
   nodes.quorate("append", "team.a", input=LINES)
   nodes.quorate("read", "team.a", "--consumer-group", "readers")
   nodes.quorate("append", "team.a", input=b"unread\n")
@@ -78,7 +78,7 @@ def trimmed(site):
   """An earlier state of a trimmed log stands beside it, with the settings of that time, and no file is left over"""
   nodes = site.nodes
   moment = time.time()
-  site.change("patch", "/v1/logs/team.a", {"partitions": 3, "properties": {"owner": "tom"}})
+  site.change("patch", "/v1/logs/team.a?confirm=team.a", {"partitions": 3, "properties": {"owner": "tom"}})
   nodes.quorate("log", "trim", "team.a", "--before", "now", "--yes")
   done = json.loads(nodes.quorate("log", "restore", "team.a", "--at", f"@{moment}", "--as", "team.b", "--no-retention", "-o", "json").stdout)
   equal((done["state"], done["log"]), ("done", "team.b"), "the operation")

@@ -254,7 +254,7 @@ def being_secured(on):
         is_legible(browser, "open")
         visit(browser, "view=logs")
         look(browser, "demo", "#logs")
-        other.nodes.quorate("auth", "enable")
+        other.nodes.quorate("auth", "enable", "--yes")
         look(browser, "Log in", "#door button")
         check("demo" not in browser.text("body"), "the cluster still shows")
         browser.open("about:blank")

@@ -104,7 +104,7 @@ def only_member():
     with tap.small_cluster() as nodes:
         nodes.start()
         nodes.leader()
-        nodes.quorate("member", "remove", "demo", "2", "3")
+        nodes.quorate("member", "remove", "demo", "2", "3", "--yes")
         with Stream(nodes, "one") as one:
             nodes.wait_progress()
             one.finish()

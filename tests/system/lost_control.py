@@ -45,7 +45,7 @@ def delete_log(daemons, name):
 
 
 def alter(nodes, name, retention_bytes):
-    nodes.quorate("log", "alter", name, "--retention-bytes", str(retention_bytes))
+    nodes.quorate("log", "alter", name, "--retention-bytes", str(retention_bytes), "--yes")
     wait_for(lambda: all(retention_at(nodes, node, name) == retention_bytes for node in nodes.nodes), PATIENCE_S, "all nodes have it")
 
 
@@ -174,7 +174,7 @@ def an_older_one_loses():
         control_log_as(nodes, daemons, nodes.data(4) + ".old")
 
         nodes.quorate("cluster", "upgrade")
-        nodes.quorate("log", "alter", "orders", "--retention-age", "7d")
+        nodes.quorate("log", "alter", "orders", "--retention-age", "7d", "--yes")
         for node in nodes.nodes:
             wait_for(lambda: daemons.api(node).send("get", "/readyz").status == 200, PATIENCE_S, f"daemon {node} is ready")
         for name, retention_bytes in (("orders", 1 << 30), ("demo", 1 << 31)):
@@ -255,7 +255,7 @@ def peers_do_not_hide_an_empty_disk():
     """A changed log of the configuration does not begin anew on an empty disk when the peers tell of the change"""
     with cluster(control="1,2", logs=("solo:replicas=3", "shared:replicas=1-3")) as (nodes, daemons):
         nodes.quorate("append", "solo", input=LINES)
-        nodes.quorate("log", "alter", "solo", "--retention-age", "7d")
+        nodes.quorate("log", "alter", "solo", "--retention-age", "7d", "--yes")
         daemons.stop(3)
         nodes.stop(3)
         shutil.rmtree(nodes.data(3))

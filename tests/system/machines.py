@@ -135,7 +135,7 @@ def added_partitions(_):
     nodes.quorate("log", "create", "grown", "--partitions", "3")
     with client.machine("grown", Tally()) as machine:
       snapshot(machine)
-      nodes.quorate("log", "alter", "grown", "--partitions", "5")
+      nodes.quorate("log", "alter", "grown", "--partitions", "5", "--yes")
       nodes.quorate("append", "grown", "-p", "4", input=b"no command\n")
       snapshot(machine)
     with connect(nodes) as later, later.machine("grown", Tally()) as machine:

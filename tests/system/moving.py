@@ -67,7 +67,7 @@ def wait_said(daemons, node, text):
 def nothing_has_moved(world):
     """Nodes that start where they were write no record"""
     nodes, daemons = world
-    nodes.quorate("log", "alter", "demo", "--retention-age", "7d")
+    nodes.quorate("log", "alter", "demo", "--retention-age", "7d", "--yes")
     for node in nodes.nodes:
         restart(world, node)
         wait_said(daemons, node, "[log demo] has retention_age = 0, but the cluster uses 7d")
@@ -79,7 +79,7 @@ def the_command_applies_the_file(world):
     nodes, daemons = world
     restart(world, 1, ("[log demo]\n", "[log demo]\nretention_age = 36h\n"))
     wait_said(daemons, 1, "'quorate log alter")
-    nodes.quorate(*daemons.output(1).split("run 'quorate ")[1].split("'")[0].split())
+    nodes.quorate(*daemons.output(1).split("run 'quorate ")[1].split("'")[0].split(), "--yes")
     equal(daemons.api(2).get("/v1/logs/demo?fresh=1")["retention_age_ms"], 36 * 3600 * 1000, "the retention")
     equal(daemons.output(1).count("retention_age"), 1, "how often it was said")
 
@@ -131,7 +131,7 @@ def a_command_stands(world):
 def a_section_goes(world):
     """A log whose section was removed is deleted by the command that the daemons name"""
     nodes, daemons = world
-    nodes.quorate("log", "alter", "last", "--retention-age", "1h")
+    nodes.quorate("log", "alter", "last", "--retention-age", "1h", "--yes")
     nodes.quorate("log", "create", "after")  # a node that hosts this one has heard of the change
     for node in nodes.nodes:
         restart(world, node, (nodes.host(3), host(nodes, 3, 3)), ("[log last]\nreplicas = 1,2,3\n", ""))
@@ -156,7 +156,7 @@ def restored_elsewhere():
         backup = os.path.join(nodes.directory, "backup")
         for node in (2, 3):
             nodes.quorate("node", "move", str(node), nodes.host(node))
-        nodes.quorate("log", "alter", "demo", "--retention-age", "7d")  # a backup may lack the last commit
+        nodes.quorate("log", "alter", "demo", "--retention-age", "7d", "--yes")  # a backup may lack the last commit
         nodes.quorate_log("backup", nodes.data(nodes.leader("_control")), "-o", backup)
         with edited(nodes, ("127.0.0.1", "127.0.0.9")):
             for folder, flags in (("", ()), ("/group-00000000", ("--group", "0"))):

@@ -79,7 +79,7 @@ def make():
         nodes.daemons.start()
         nodes.good, nodes.revoked = (new_pass(nodes, tickets.program(nodes, name)) for name in ("stays", "goes"))
         nodes.foreign = bytes(byte ^ (at == KEY_ID_AT) for at, byte in enumerate(nodes.good))
-        nodes.quorate("client", "delete", "goes")
+        nodes.quorate("client", "delete", "goes", "--yes")
         wait_for(lambda: is_refused(nodes, nodes.revoked), PATIENCE_S, "the node knows of the revocation")
         yield nodes
 

@@ -115,7 +115,7 @@ def grows_what_it_made(world):
     said = operator.run("member", "replace", "small", "2", "3", code=1).stderr
     check("votes already" in said, f"a replacement by a voter is refused with {said}")
     operator.run("member", "replace", "small", "2", "4")
-    operator.run("member", "remove", "small", "4")
+    operator.run("member", "remove", "small", "4", "--yes")
     equal(operator.voters("small"), [{1, 3}], "voters")
     operator.run("log", "delete", "small", "--yes")
     # The nodes remove the log after the command has returned, and the next test needs a healthy cluster.
@@ -221,7 +221,7 @@ def follows(world):
                           stdout=subprocess.PIPE, text=True) as follower:
         try:
             follower.stdout.readline()
-            operator.run("log", "alter", "orders", "--retention-bytes", "20G")
+            operator.run("log", "alter", "orders", "--retention-bytes", "20G", "--yes")
             check(any("20G" in line or "21474836480" in line for line in follower.stdout), "no such event")
         finally:
             follower.send_signal(signal.SIGINT)

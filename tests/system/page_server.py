@@ -340,12 +340,16 @@ def make_log(world, request):
 
 
 def alter_log(world, request):
+    if request.dry:
+        return {**log_of(world, request.parts[0]), "loss": None}
     world.logs[request.parts[0]].update(request.body)
     world.record("log.alter", {"name": request.parts[0], **request.body})
     return log_of(world, request.parts[0])
 
 
 def delete_log(world, request):
+    if request.dry:
+        return {"loss": f"log '{request.parts[0]}' would be deleted for good"}
     if request.query.get("confirm") != request.parts[0]:
         raise Refused(400, "not-confirmed", "a deletion is for good", "give ?confirm= and the name")
     del world.logs[request.parts[0]]

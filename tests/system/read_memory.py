@@ -272,7 +272,7 @@ def slow_clients(site):
 def cleaner(site):
   """The cleaner holds one batch at a time"""
   with capped(site.daemons.processes[1], 160, "the cleaner"):
-    site.nodes.quorate("log", "alter", "packed", "--compaction", "on", "--compact-every", "1s")
+    site.nodes.quorate("log", "alter", "packed", "--compaction", "on", "--compact-every", "1s", "--yes")
     for partition in range(PACKED_PARTITIONS):
       wait_for_data(lambda partition=partition: site.nodes.quorate("read", f"packed/{partition}", "--count", "2").stdout.count(b"\n") == 1, 120, "compaction")
 

@@ -61,7 +61,7 @@ def wait_locked_out(nodes, node):
 def production():
   with archiving.running(SETTINGS, logs=LOGS, security="required") as (nodes, daemons, archive):
     nodes.quorate("log", "create", "orders")
-    nodes.quorate("log", "alter", "demo", "--retention-bytes", "1G")
+    nodes.quorate("log", "alter", "demo", "--retention-bytes", "1G", "--yes")
     archive.enable()
     append(nodes, "orders", "early")
     nodes.daemons, nodes.archive, nodes.early_s = daemons, archive, archive.wait_restorable()
@@ -236,7 +236,7 @@ def test_former_member():
     leader = nodes.leader()
     former, current = (node for node in nodes.nodes if node != leader)
     append(nodes, "demo", "early")
-    nodes.quorate("member", "remove", "demo", str(former))
+    nodes.quorate("member", "remove", "demo", str(former), "--yes")
     append(nodes, "demo", "late")
     nodes.stop()
     files = [f"{nodes.directory}/{node}.backup" for node in (former, current, leader)]
@@ -291,7 +291,7 @@ def test_losses_come_first():
       keyboard, terminal = os.openpty()
       os.write(keyboard, b"n\n")
       done = nodes.quorate("recover", "--node", "1", *options, check=False, stdin=terminal, stderr=terminal)
-      check(done.returncode == 1 and b"Accept these losses" in os.read(keyboard, 65536), f"no question for {options}")
+      check(done.returncode == 1 and b"accepts these losses" in os.read(keyboard, 65536), f"no question for {options}")
       check(re.search(loss, done.stdout.decode()), done.stdout.decode())
       os.close(keyboard)
       os.close(terminal)

@@ -44,7 +44,7 @@ def is_admitted(site, token):
 def check_logs(site):
   """The daemons know the later log and the raised retention by themselves."""
   wait_for(lambda: site.nodes.quorate("status", check=False).returncode == 0, 60, "the cluster is healthy")
-  site.nodes.quorate("log", "alter", "late", "--retention-age", "30d")
+  site.nodes.quorate("log", "alter", "late", "--retention-age", "30d", "--yes")
   equal(site.local().get("/v1/logs/orders?fresh=1")["retention_bytes"], 1 << 30, "the retention that was raised after the backup")
   equal((read(site.nodes, "orders"), read(site.nodes, "late")), (RECORDS, ["late"]), "the records")
 
@@ -70,7 +70,7 @@ def test_backup(site):
   nodes = site.nodes
   nodes.quorate("auth", "enable", "--mode", "both")
   nodes.quorate("auth", "enable", "--yes")
-  nodes.quorate("log", "alter", "orders", "--retention-bytes", "1G")
+  nodes.quorate("log", "alter", "orders", "--retention-bytes", "1G", "--yes")
   nodes.quorate("log", "create", "late")
   for number in range(50):  # The tokens are then far ahead of the backup's offsets.
     site.user(f"later{number}")

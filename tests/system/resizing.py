@@ -85,9 +85,9 @@ def growth(daemons):
     wait_for_data(lambda: reaches(0), 30, "the first records")
     check(b"would have 3" in nodes.quorate("log", "alter", "orders", "--partitions", "3", "--dry-run").stdout, "the dry run")
     equal(len(groups(daemons, "orders")), 1, "partitions after a dry run")
-    said = nodes.quorate("log", "alter", "orders", "--partitions", "3", "--retention-age", "7d").stdout.decode()
+    said = nodes.quorate("log", "alter", "orders", "--partitions", "3", "--retention-age", "7d", "--yes").stdout.decode()
     check("now has 3 partitions instead of 1" in said and "keys move" in said and "at least 7" in said, said)
-    said = nodes.quorate("log", "alter", "orders", "--retention-bytes", "10G").stdout.decode()
+    said = nodes.quorate("log", "alter", "orders", "--retention-bytes", "10G", "--yes").stdout.decode()
     check("at least 10.0 GiB or the last 7d00h, whichever is less" in said, said)
     wait_for_data(lambda: reaches(1) and reaches(2), 30, "records in the added partitions")
     writer.communicate(timeout=30)
@@ -114,7 +114,7 @@ def following(daemons):
     append(nodes, "feed", numbers(0, 10))
     wait_for_data(lambda: have(10), 30, "the first records")
     for partitions, first, end in [(2, 10, 20), (34, 20, 100), (35, 100, 200)]:
-      nodes.quorate("log", "alter", "feed", "--partitions", str(partitions), "--nodes", "2")
+      nodes.quorate("log", "alter", "feed", "--partitions", str(partitions), "--nodes", "2", "--yes")
       append(nodes, "feed", numbers(first, end))
       wait_for_data(lambda end=end: have(end), 30, f"the records of {partitions} partitions")
   nodes.quorate("log", "delete", "feed", "--yes")
@@ -132,7 +132,7 @@ def stopped_group(daemons):
   nodes = daemons.cluster
   nodes.quorate("log", "create", "tail", "--nodes", "2")
   equal([read(group, "--from", "end") for group in ("end", "time")], [[], []], "the first runs")
-  nodes.quorate("log", "alter", "tail", "--partitions", "3", "--nodes", "2")
+  nodes.quorate("log", "alter", "tail", "--partitions", "3", "--nodes", "2", "--yes")
   append(nodes, "tail", numbers(0, 9))
   equal((page("end"), page("new")), (numbers(0, 9), []), "the pages")
   equal((read("end", "--from", "end"), read("time", "--since", "2099-01-01"), read("new", "--from", "end")), (numbers(0, 9), numbers(0, 9), []), "the records")
@@ -146,7 +146,7 @@ def offline_partition(daemons):
 
   nodes = daemons.cluster
   nodes.quorate("log", "create", "apart", "--nodes", "2")
-  nodes.quorate("log", "alter", "apart", "--partitions", "2", "--nodes", "3")
+  nodes.quorate("log", "alter", "apart", "--partitions", "2", "--nodes", "3", "--yes")
   with contextlib.ExitStack() as stack:
     hasty, *patient = [stack.enter_context(running(nodes, "read", "apart", "--follow", "--retry", *options, stdout=subprocess.PIPE))
                        for options in (["3"], ["forever"], ["forever", "--consumer-group", "billing"])]
@@ -172,7 +172,7 @@ def fenced_growth(daemons):
   nodes.quorate("log", "create", "journal", "--nodes", "2")
   with running(nodes, "append", "journal", "--fence", stdin=subprocess.PIPE) as writer:
     check(b"took the fence" in writer.stderr.readline(), "the fence")
-    nodes.quorate("log", "alter", "journal", "--partitions", "2", "--nodes", "2")
+    nodes.quorate("log", "alter", "journal", "--partitions", "2", "--nodes", "2", "--yes")
     counter, until = itertools.count(), time.monotonic() + DESCRIPTION_AGE_S
 
     def has_outlasted_its_description():
@@ -196,7 +196,8 @@ def refused_growth(daemons):
                             ("none", {"partitions": 2}, 404)]:
     equal(api.ask("patch", f"/v1/logs/{log}", body).status, status, f"{log}: {body}")
   for count in (2, 3, 2):
-    equal(api.ask("patch", "/v1/logs/between", {"partitions": count, "nodes": [3]}, {"Idempotency-Key": f"to-{count}"}).status, 200, f"to {count}")
+    grown = api.ask("patch", "/v1/logs/between?confirm=between", {"partitions": count, "nodes": [3]}, {"Idempotency-Key": f"to-{count}"})
+    equal(grown.status, 200, f"to {count}")
   equal([sorted(nodes.replicas("between", partition)) for partition in range(3)], [[2], [3], [3]], "the replicas")
 
 
@@ -207,12 +208,13 @@ def trim_by_offset(daemons):
   check("--yes" in refusal(nodes, "log", "trim", "demo", "--before", "40", status=2), "no terminal")
   check("ends at offset 100" in refusal(nodes, "log", "trim", "demo", "--before", "101", "--yes"), "beyond the end")
   equal(answer(nodes, "log", "trim", "demo", "--before", "40", "--dry-run"),
-        {"log": "demo", "trimmed": False, "records": 40, "partitions": [{"partition": 0, "records": 40, "start": 40, "end": 100}]}, "the dry run")
+        {"log": "demo", "trimmed": False, "records": 40, "loss": "log 'demo' would lose 40 records for good",
+         "partitions": [{"partition": 0, "records": 40, "start": 40, "end": 100}]}, "the dry run")
   terminal, typed = pty.openpty()
   with open(terminal, "r+b", buffering=0) as keyboard, open(typed, "r+b", buffering=0) as screen:
     keyboard.write(b"yes\n")
     equal(nodes.quorate("log", "trim", "demo", "--before", "40", stdin=screen, stderr=screen, check=False).returncode, 1, "exit status without the name")
-    check(b"will lose 40 records" in keyboard.read(4096), "the question")
+    check(b"would lose 40 records" in keyboard.read(4096), "the question")
   equal(values(nodes, "demo"), numbers(0, 100), "records after a dry run and a wrong name")
   check(b"was trimmed by 40 records" in nodes.quorate("log", "trim", "demo", "--before", "40", "--yes").stdout, "the message")
   equal(answer(nodes, "log", "trim", "demo", "--before", "30", "--yes")["records"], 0, "records of an earlier offset")
@@ -238,7 +240,7 @@ def trim_by_time(daemons):
   check(len(values(nodes, "orders/2")) == 2 < len(values(nodes, "orders/1")), "only one partition was trimmed")
   nodes.quorate("log", "trim", "orders", "--before", moment, "--yes")
   equal(sorted(values(nodes, "orders")), numbers(0, 6), "the records")
-  for path, body, status in [("orders/trim", {"before_ns": 1}, 400), ("orders/trim?confirm=orders", {}, 400),
+  for path, body, status in [("orders/trim", {"before_ns": time.time_ns()}, 400), ("orders/trim?confirm=orders", {}, 400),
                              ("orders/trim?confirm=orders", {"before_ns": 1, "before_offset": 1}, 400),
                              ("orders/trim?confirm=orders", {"before_ns": 2**63 - 1}, 400),
                              ("orders/trim?confirm=orders", {"before_ns": 1, "partition": 3}, 404), ("none/trim?confirm=none", {"before_ns": 1}, 404),
@@ -278,7 +280,7 @@ def retention(daemons):
 
   nodes.quorate("log", "create", "bounded", "--retention-bytes", "4M")
   append(nodes, "bounded", [b"quiet"])
-  nodes.quorate("log", "alter", "bounded", "--partitions", "2")
+  nodes.quorate("log", "alter", "bounded", "--partitions", "2", "--yes")
   wait_for_data(lambda: grows_past(1), 60, "retention in the added partition")
   equal(answer(nodes, "log", "trim", "bounded/1", "--before", "1", "--yes")["records"], 0, "a trim behind retention")
   cutoff = nodes.end("bounded", partition=1) - 1
@@ -296,7 +298,7 @@ def older_control_log(daemons):
   nodes.stop(1)
   shutil.copytree(nodes.data(1), f"{nodes.data(1)}.old")
   nodes.start(1)
-  nodes.quorate("log", "alter", "late", "--partitions", "2", "--nodes", "2")
+  nodes.quorate("log", "alter", "late", "--partitions", "2", "--nodes", "2", "--yes")
   append(nodes, "late/1", [b"kept"])
   known = groups(daemons, "late")
   for node in nodes.nodes:
@@ -308,9 +310,9 @@ def older_control_log(daemons):
   os.unlink(witness(nodes, 1))
   nodes.start(1)
   daemons.start()
-  nodes.quorate("log", "alter", "late", "--partitions", "2")
+  nodes.quorate("log", "alter", "late", "--partitions", "2", "--yes")
   equal(groups(daemons, "late"), known, "the groups")
-  nodes.quorate("log", "alter", "late", "--partitions", "3", "--nodes", "3")
+  nodes.quorate("log", "alter", "late", "--partitions", "3", "--nodes", "3", "--yes")
   append(nodes, "late/2", [b"new"])
   equal(sorted(values(nodes, "late")), [b"kept", b"new"], "the records")
   gone = groups(daemons, "late") + groups(daemons, "orders")

@@ -79,14 +79,14 @@ def a_recorded_rename():
   """The control log takes a section's new name, so commands find the log, and the daemon still changes its node"""
   with archiving.running(nodes=1, logs=("demo", "first")) as (nodes, daemons, _):
     nodes.quorate("append", "first", input=b"one\n")
-    nodes.quorate("log", "alter", "demo", "--retention-bytes", "1G")  # This records all sections.
+    nodes.quorate("log", "alter", "demo", "--retention-bytes", "1G", "--yes")  # This records all sections.
     daemons.stop(1)
     nodes.stop()
     write(nodes, [("renamed", 1, "renamed_from = first\n")])
     nodes.start()
     daemons.start()
     daemons.wait_ready()
-    nodes.quorate("log", "alter", "renamed", "--retention-bytes", "1G")
+    nodes.quorate("log", "alter", "renamed", "--retention-bytes", "1G", "--yes")
     nodes.quorate("log", "create", "first")
     equal([nodes.quorate("read", log).stdout for log in ("renamed", "first")], [b"one\n", b""], "the records")
     check("log delete" not in daemons.output(1), daemons.output(1))

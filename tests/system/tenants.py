@@ -28,8 +28,9 @@ Values = collections.namedtuple("Values", "own foreign", defaults=[()])
 HARMLESS = {"confirm", "after", "from", "position", "Last-Event-ID", "issueTicket.logs", "canI.log", "canI.service", "canI.consumer_group",
             "username", "client_id"}
 # What a valid request needs beyond the inputs that the description requires.
-NEEDED = {"createLog": ["nodes", "partitions"], "deleteLog": ["confirm"], "trimLog": ["confirm", "before_offset"], "alterLog": ["retention_bytes"],
-          "setConsumerGroup": ["to"], "revokeToken": ["subject"], "canI": ["verb", "log"], "simpleLookup": ["service_name"]}
+NEEDED = {"createLog": ["nodes", "partitions"], "deleteLog": ["confirm"], "trimLog": ["confirm", "before_offset"], "alterLog": ["confirm", "retention_bytes"],
+          "setConsumerGroup": ["confirm", "to"], "deleteConsumerGroup": ["confirm"],
+          "revokeToken": ["subject"], "canI": ["verb", "log"], "simpleLookup": ["service_name"]}
 # The description has no schemas for the bodies of records and of SOAP.
 SOAP = ('<Envelope xmlns="http://schemas.xmlsoap.org/soap/envelope/"><Body><{action} xmlns="{space}"><service_name>{service_name}</service_name>{more}'
         '</{action}></Body></Envelope>')
@@ -183,7 +184,7 @@ def furnish(site, name):
   """A log with a record, a group and an operation."""
   site.admin.ask("post", "/v1/logs", {"log": name})
   wait_for(lambda: site.admin.ask("post", f"/v1/logs/{name}/records", [f"a record of {name}"]).status == 200, 60, f"a record in {name}")
-  site.change("put", f"/v1/logs/{name}/consumer-groups/{name.split('-')[0]}-readers", {"to": "end"})
+  site.change("put", f"/v1/logs/{name}/consumer-groups/{name.split('-')[0]}-readers?confirm={name}", {"to": "end"})
   site.operations[name] = site.change("post", f"/v1/logs/{name}/members", {"verb": "transfer"})["id"]
   wait_for(lambda: site.admin.get(f"/v1/operations/{site.operations[name]}?wait=10")["state"] != "running", 60, "the operation's end")
 
@@ -279,7 +280,7 @@ def by_acls(site):
   site.change("post", "/v1/users", {"name": "tom", "grant": [{"label": f"acl {at}", "resource": resource, "pattern": pattern, "verbs": verbs}
                                                              for at, (resource, pattern, verbs) in enumerate(ACLS)]})
   site.admin.ask("post", "/v1/logs", {"log": "team-a"})
-  wait_for(lambda: site.admin.ask("put", "/v1/logs/team-a/consumer-groups/rival-readers", {"to": "end"}).status == 200, 60, "a foreign group")
+  wait_for(lambda: site.admin.ask("put", "/v1/logs/team-a/consumer-groups/rival-readers?confirm=team-a", {"to": "end"}).status == 200, 60, "a foreign group")
   served, _ = expect_isolation(site, "user:tom", False)
   check({"readRecords", "appendRecords", "setConsumerGroup", "deleteLog"} <= served, f"the ACLs allow only {served}")
 

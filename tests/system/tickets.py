@@ -357,7 +357,7 @@ def securing():
         with Load(nodes) as load:
             nodes.quorate("cluster", "key")
             load.goes_on(1)
-            nodes.quorate("auth", "enable")
+            nodes.quorate("auth", "enable", "--yes")
             load.goes_on(1)
             nodes.quorate("cluster", "key", "--rotate")
             load.goes_on(1)
@@ -370,7 +370,7 @@ def securing():
             nodes.daemons.close()
             load.goes_on(1)
             nodes.daemons.start()
-            nodes.quorate("client", "delete", "hourly")
+            nodes.quorate("client", "delete", "hourly", "--yes")
             start = time.monotonic()
             load.wait_ended()
             diag(f"{time.monotonic() - start:.2f} s after the revocation: {load.ended}")

@@ -140,7 +140,7 @@ def undecided(site):
             signal.signal(signal.SIGHUP, former)
             process.send_signal(signal.SIGHUP)
             if hangup == signal.SIG_IGN:
-                ask(site, "resolve", name)
+                ask(site, "resolve", name, "--yes")
             ends(process, status, says)
     with held(site, "shown") as (process, name):
         equal(ask(site, "resolve", name, "--force", "commit", "--yes"), {"id": name, "state": "aborted", "forced": False}, "the outcome")
@@ -247,7 +247,7 @@ def growth_over_http(site):
     records = [{"key": str(key), "data": ""} for key in range(16)]
     Log(site, "grown")
     equal(counts(), [(0, 16)], "the parts before")
-    site.nodes.quorate("log", "alter", "grown", "--partitions", "2")
+    site.nodes.quorate("log", "alter", "grown", "--partitions", "2", "--yes")
     site.nodes.leader("grown", partition=1)
     after = counts()
     site.nodes.quorate("append", "grown", "--input", "json", input=lines(*records))
@@ -276,7 +276,7 @@ def doubt_over_http(site):
     finally:
         site.nodes.signal(node, signal.SIGCONT)
     equal(first.problem, "in-doubt", "the first answer")
-    state = ask(site, "resolve", first.json["id"])["state"]
+    state = ask(site, "resolve", first.json["id"], "--yes")["state"]
     diag(state)
     (last,) = wait_for(lambda: (answer := post("doubted", **key)).status == 200 and [answer], 60, "the repeat")
     equal(last.json["parts"] is None, state == "committed", "whether the repeat stored nothing")
@@ -296,7 +296,7 @@ def lost_partition(site):
             nodes.leader(log, partition=partition)
         ends(process, 6, f"'quorate transaction resolve {name}'")
     refused(site, 6, "--force", "transaction", "resolve", name, "--timeout", "1")
-    refused(site, 2, "--yes", "transaction", "resolve", name, "--force", "commit")
+    refused(site, 2, "--yes", "transaction", "resolve", name, "--force", "commit", "--timeout", "2")
     equal(ask(site, "resolve", name, "--force", "commit", "--yes", "--timeout", "2")["forced"], True, "the verdict")
     equal((read(site, "demo").count("home"), read(site, "orders/1"), ask(site, "list")), (1, ["other"], []), "the records")
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Trims and the control log's checkpoints delete no more than they may. One node is enough to show that."""
+"""Trims and checkpoints delete no more than they may, and no change destroys unasked. One node is enough to show that."""
 
 import contextlib
 import shutil
@@ -52,6 +52,60 @@ def exact(daemons):
   equal(records(), [b"d", b"d"], "the records after a trim by time")
 
 
+def expect_loss(daemons, loss, words, method, path, body=None):
+  """Both dry runs and both refusals name the same loss."""
+  nodes, api = daemons.cluster, daemons.api(1)
+  check(loss in (text := api.ask(method, f"{path}?dry_run=1", body).json["loss"]), text)
+  check(text in (said := nodes.quorate(*words, "--dry-run").stdout.decode()), said)
+  for query in ("", "?confirm=demo"):
+    refused = api.ask(method, path + query, body)
+    equal((refused.problem, refused.json["detail"].rstrip(".").lower()), ("not-confirmed", text.lower()), f"the refusal of {path}{query}")
+  done = nodes.quorate(*words, input=b"y\n", check=False)
+  check(done.returncode == 2 and text in done.stderr.decode() and b"--yes" in done.stderr, done)
+
+
+def settings(daemons):
+  """A change of a log needs a confirmation exactly if it affects stored records"""
+  nodes = daemons.cluster
+
+  def alter(*words):
+    nodes.quorate("log", "alter", "kept", *words)
+
+  nodes.quorate("log", "create", "kept")
+  alter("--retention-bytes", "10", "--retention-age", "1s", "--compaction", "on", "--partitions", "2", "--force")
+  nodes.quorate("append", "kept/0", input=b"old\n" * 7)
+  time.sleep(1.2)
+  expect_loss(daemons, "would lose 7 of its 7 records", ("log", "alter", "kept", "--compaction", "off"), "patch", "/v1/logs/kept", {"compaction": "off"})
+  alter("--retention-bytes", "1G", "--retention-age", "1d", "--compaction", "off")
+  before = daemons.api(1).get("/v1/logs/kept?fresh=1")
+  for loss, words, body in (("would lose 7 of its 7 records", ("--retention-age", "1s"), {"retention_age_ms": 1000}),
+                            ("would lose about 7 of", ("--retention-bytes", "1"), {"retention_bytes": 1}),
+                            ("among the 7 records", ("--compaction", "on"), {"compaction": "on"}),
+                            ("3 partitions instead of 2", ("--partitions", "3"), {"partitions": 3})):
+    expect_loss(daemons, loss, ("log", "alter", "kept", *words), "patch", "/v1/logs/kept", body)
+  expect_loss(daemons, "with its 7 records", ("log", "delete", "kept"), "delete", "/v1/logs/kept")
+  after = daemons.api(1).get("/v1/logs/kept?fresh=1")
+  equal({**after, "partitions": len(after["partitions"])}, {**before, "partitions": 2}, "the log after the refusals")
+  nodes.quorate("log", "trim", "kept/0", "--before", "0")
+  alter("--retention-age", "1h", "--retention-bytes", "100M")
+  alter("--retention-age", "1s", "--yes")
+  wait_for(lambda: nodes.quorate("read", "kept").stdout == b"", 60, "the records expire")
+
+
+def groups(daemons):
+  """Skipping records and deleting a group need a confirmation. Creating a group, going back and committing do not"""
+  nodes, path = daemons.cluster, "/v1/logs/jobs/consumer-groups/billing"
+  nodes.quorate("log", "create", "jobs")
+  nodes.quorate("append", "jobs", input=b"job\n" * 9)
+  for offset in "52":
+    nodes.quorate("consumer-group", "reset", "jobs", "billing", "--to-offset", offset)
+  equal(daemons.api(1).ask("put", path, {"position": "0:3"}).status, 200, "a commit")
+  expect_loss(daemons, "would skip 6 records", ("consumer-group", "reset", "jobs", "billing", "--to-end"), "put", path, {"to": "end"})
+  expect_loss(daemons, "would lose its offsets", ("consumer-group", "delete", "jobs", "billing"), "delete", path)
+  equal(daemons.api(1).get(path)["position"], "0:3", "the group after the refusals")
+  equal(daemons.api(1).ask("put", f"{path}?confirm=jobs", {"to": "end"}).status, 200, "a confirmed reset")
+
+
 def undecided(daemons):
   """A trim refuses to pass an undecided record, and says so"""
   nodes = daemons.cluster
@@ -85,4 +139,4 @@ def checkpoints(daemons):
 
 
 if __name__ == "__main__":
-  tap.run([exact, undecided, checkpoints], make)
+  tap.run([exact, settings, groups, undecided, checkpoints], make)

@@ -148,7 +148,7 @@ def revisions_begin_with_the_confirmation():
         nodes.quorate("log", "create", "older")
         change(nodes, daemons, 1, tap.BUILD)
         nodes.quorate("log", "create", "newer")
-        nodes.quorate("log", "alter", "older", "--retention-age", "7d")
+        nodes.quorate("log", "alter", "older", "--retention-age", "7d", "--yes")
         check(b'"v":8' not in nodes.quorate("read", "_control", "--from", "start").stdout, "a record of version 8 came too early")
         equal(revisions(), [], "the revisions before the confirmation")
         confirm(nodes, daemons, 1)

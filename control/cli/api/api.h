@@ -24,6 +24,7 @@ struct ctl_api_request {
 	qr_ns conflict_until; /* until then a 409 is taken for "not yet"; 0: it is final */
 	const char *advice;   /* the next step if no daemon answers; NULL: to start one */
 	const char *key; /* the Idempotency-Key, of 43 characters at most; NULL: a random one */
+	char **ret_loss; /* if set, gets a `not-confirmed` refusal's cause, unprinted; to free */
 	bool may_lack;	 /* a 404 is an answer without JSON */
 	bool quiet;	 /* if nobody decides it, that is not told, and it is not tried again */
 	bool mute;	 /* a refusal is not told: it is asked again */

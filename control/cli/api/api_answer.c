@@ -39,11 +39,17 @@ static const char *text_of(const json_t *object, const char *key)
 	return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
+static const char *code_of(const json_t *document)
+{
+	const char *slash = strrchr(ctl_json_word(document, "type"), '/');
+
+	return slash != NULL ? slash + 1 : "";
+}
+
 /* The next step. Some problems advise a header or a route, which no command can be given. */
 static const char *next_of(const json_t *document)
 {
-	const char *slash = strrchr(ctl_json_word(document, "type"), '/');
-	const char *code = slash != NULL ? slash + 1 : "";
+	const char *code = code_of(document);
 
 	if (strcmp(code, "undecided") == 0)
 		return "'quorate events' shows it once it is, and 'quorate status' what is wrong";
@@ -148,8 +154,11 @@ enum ctl_exit ctl_api_conclude(const struct ctl_api *api, const struct ctl_api_r
 		*ret_answer = document;
 		return CTL_EXIT_OK;
 	}
-	if (!request->mute)
+	if (request->ret_loss != NULL && strcmp(code_of(document), "not-confirmed") == 0) {
+		*request->ret_loss = ctl_heap_print("%s", ctl_json_word(document, "detail"));
+	} else if (!request->mute) {
 		complain(api, result, is_change, document);
+	}
 	json_decref(document);
 	return CTL_EXIT_FAILED;
 }

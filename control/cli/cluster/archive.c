@@ -135,14 +135,11 @@ static bool is_starting(const json_t *status)
 	return false;
 }
 
-/** Name what a long outage costs, and ask if a person is there. */
-static bool accepts_outages(const struct ctl_arguments *arguments)
+static void warn_of_outages(void)
 {
 	ctl_complain("if the archive fails until a disk is nearly full, the nodes free expired "
 		     "records that it lacks, and those times cannot be restored. To stop a log's "
 		     "appends instead, run 'quorate log alter LOG --archive-hold always'");
-	return arguments->yes || !ctl_confirm_can() ||
-	       ctl_confirm(NULL, "Enable the archive? [y/N] ");
 }
 
 static enum ctl_exit enable(struct ctl_arguments *arguments)
@@ -158,8 +155,9 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 	json_decref(status);
 	if (result != CTL_EXIT_OK)
 		return result;
-	if ((is_new && !accepts_outages(arguments)) ||
-	    (file != NULL && !add_key(file, arguments->body)))
+	if (is_new)
+		warn_of_outages();
+	if (file != NULL && !add_key(file, arguments->body))
 		return CTL_EXIT_FAILED;
 	result = ctl_request_send(arguments, &ctl_action_enable_archive, &put, &status);
 	until = ctl_clock_now() +
@@ -181,12 +179,16 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 
 static enum ctl_exit confirm_disable(const struct ctl_arguments *arguments)
 {
-	(void)arguments;
-	if (ctl_confirm_can() &&
-	    !ctl_confirm(NULL,
-			 "Enabling the archive again will upload everything anew. Stop archiving?"))
-		return CTL_EXIT_FAILED;
-	return CTL_EXIT_OK;
+	json_t *status = NULL;
+	enum ctl_exit result = ctl_request_plan(arguments, NULL, &status);
+	bool is_on = is_enabled(status);
+
+	json_decref(status);
+	if (result != CTL_EXIT_OK || !is_on)
+		return result;
+	return ctl_confirm_loss(arguments->yes, NULL,
+				"later records would have no copy in the archive, and enabling it "
+				"again uploads everything anew");
 }
 
 /* The verb takes the place of the command's name, which precedes the words. */

@@ -2,7 +2,6 @@
  * `quorate log create|alter|delete`: changing logs while the cluster runs.
  */
 #include "control/cli/request.h"
-#include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/clock.h"
@@ -34,6 +33,8 @@ static const char alter_doc[] =
 	"Change how much of a log is kept at least, its compaction, engine or commit quorum, or "
 	"add "
 	"partitions. A retention of 0 sets no bound; without any bound everything is kept.\v"
+	"The command asks first if the change would delete or compact stored records, or add "
+	"partitions to a log that has records.\n\n"
 	"Partitions cannot be removed. With more partitions, most keys go to another one, while "
 	"their older records stay where they are. A reader may then get a key's new records "
 	"before its old ones.\n\n"
@@ -46,7 +47,8 @@ static const char delete_doc[] =
 	"Delete a log with all its records, on all nodes. This cannot be "
 	"undone, so you have to type its name, or use --yes. Every partition needs a leader, "
 	"which closes it first.\v"
-	"Example:\n"
+	"Examples:\n"
+	"  quorate log delete orders --dry-run\n"
 	"  quorate log delete orders";
 
 /* The read is fresh, so any daemon knows a new log. */
@@ -380,6 +382,7 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 		tell_of_rules(arguments, log);
 		tell_of_record_limit(arguments);
 		if (arguments->dry_run) {
+			ctl_request_print_loss(ctl_json_word(log, "loss"));
 			printf("this was a dry run: nothing has changed\n");
 		} else {
 			printf("log '%s' keeps %s\n", ctl_names_show(arguments->log.log).text,
@@ -398,9 +401,9 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 	return result;
 }
 
-static void warn_of_archive(struct ctl_options *options)
+static enum ctl_exit warn_of_archive(struct ctl_arguments *arguments)
 {
-	json_t *status = ctl_api_peek(options, 0, "/v1/archive");
+	json_t *status = arguments->yes ? NULL : ctl_api_peek(arguments->options, 0, "/v1/archive");
 
 	if (json_is_true(json_object_get(status, "enabled")) &&
 	    json_array_size(json_object_get(status, "problems")) >
@@ -409,39 +412,15 @@ static void warn_of_archive(struct ctl_options *options)
 			     "log: see 'quorate archive status'");
 	}
 	json_decref(status);
-}
-
-/* What would be lost, and whether the person types its name. */
-static enum ctl_exit ask_for_name(const struct ctl_arguments *arguments)
-{
-	const json_t *partition;
-	json_int_t records = 0;
-	json_t *log;
-	enum ctl_exit result = ctl_api_call(arguments->options, NULL, &log, "/v1/logs/%s",
-					    ctl_api_quote(arguments->log.log).text);
-	size_t i;
-
-	if (result != CTL_EXIT_OK)
-		return result;
-	json_array_foreach(json_object_get(log, "partitions"), i, partition)
-	{
-		records += json_integer_value(json_object_get(partition, "end")) -
-			   json_integer_value(json_object_get(partition, "start"));
-	}
-	warn_of_archive(arguments->options);
-	if (!ctl_confirm(arguments->log.log,
-			 "log '%s' has %s records, which will be gone for good. Type its "
-			 "name to delete it: ",
-			 arguments->log.log, ctl_units_count((uint64_t)records).text))
-		result = CTL_EXIT_FAILED;
-	json_decref(log);
-	return result;
+	return CTL_EXIT_OK;
 }
 
 static enum ctl_exit show_deleted(const struct ctl_arguments *arguments, json_t *answer)
 {
 	if (arguments->options->json) {
 		ctl_rows_print_json(answer, arguments->options);
+	} else if (arguments->dry_run) {
+		ctl_request_print_loss(ctl_json_word(answer, "loss"));
 	} else {
 		printf("log '%s' was deleted; its nodes are removing it\n",
 		       ctl_names_show(arguments->log.log).text);
@@ -512,6 +491,6 @@ const struct ctl_verb ctl_log_alter = {.doc = alter_doc,
 const struct ctl_verb ctl_log_delete = {.doc = delete_doc,
 					.object = log_item,
 					.action = &ctl_action_delete_log,
-					.confirm = ask_for_name,
-					.show = show_deleted,
-					.has_no_dry_run = true};
+					.prepare = warn_of_archive,
+					.asks_for_name = true,
+					.show = show_deleted};

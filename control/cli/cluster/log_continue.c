@@ -211,11 +211,11 @@ static enum ctl_exit give_up(const struct ctl_arguments *arguments, const struct
 		ctl_complain("%s", archive_advice);
 	if (waiters->count == 0 || arguments->dry_run)
 		return CTL_EXIT_OK;
-	if (!arguments->yes &&
-	    !ctl_confirm("continue",
-			 "Acknowledged records may be lost for good, and new records take their "
-			 "offsets. Type 'continue' to abandon them: "))
-		return CTL_EXIT_FAILED;
+	result = ctl_confirm_loss(
+		arguments->yes, "continue",
+		"acknowledged records may be lost for good, and new records take their offsets");
+	if (result != CTL_EXIT_OK)
+		return result;
 	if (!ask_all(options->cluster, waiters, true))
 		return CTL_EXIT_FAILED;
 	result = await_leaders(options, waiters);
@@ -244,17 +244,8 @@ static enum ctl_exit run(struct ctl_arguments *arguments)
 	return result;
 }
 
-static void check(void *fields, const struct argp_state *state)
-{
-	const struct ctl_arguments *arguments = fields;
-
-	if (!arguments->yes && !arguments->dry_run && !ctl_confirm_can())
-		ctl_usage_refuse(state, "there is no terminal to confirm the loss: add --yes");
-}
-
 const struct ctl_verb ctl_log_continue = {
 	.doc = doc,
 	.items = {ctl_takes_any_log, ctl_takes_dry_run, ctl_takes_yes},
-	.check = check,
 	.run = run,
 	.destroys = true};

@@ -2,7 +2,6 @@
  * `quorate log trim`: deleting the records before an offset or a time.
  */
 #include "control/cli/request.h"
-#include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
@@ -62,22 +61,6 @@ static char *count_records(const json_t *answer)
 			      count == 1 ? "record" : "records");
 }
 
-static enum ctl_exit ask_for_name(const struct ctl_arguments *arguments)
-{
-	json_t *answer = NULL;
-	enum ctl_exit result = ctl_request_plan(arguments, NULL, &answer);
-	char *records = count_records(answer);
-
-	if (result == CTL_EXIT_OK &&
-	    !ctl_confirm(arguments->log.log,
-			 "log '%s' will lose %s for good. Type its name to trim it: ",
-			 arguments->log.log, records))
-		result = CTL_EXIT_FAILED;
-	free(records);
-	json_decref(answer);
-	return result;
-}
-
 static void print(const struct ctl_arguments *arguments, json_t *answer)
 {
 	static const struct ctl_row_column columns[] = {
@@ -109,5 +92,5 @@ const struct ctl_verb ctl_log_trim = {.doc = doc,
 				      .items = {items, ctl_takes_partition},
 				      .check = check,
 				      .action = &ctl_action_trim_log,
-				      .confirm = ask_for_name,
+				      .asks_for_name = true,
 				      .print = print};

@@ -34,11 +34,12 @@ static const char promote_doc[] = "Make learners voters at once, even if they ar
 				  "Example:\n"
 				  "  quorate member promote events 4";
 
-static const char remove_doc[] = "Remove nodes from a log. They receive nothing more. A node "
-				 "deletes its replica of a log that was created while the cluster "
-				 "ran, and keeps its files of a log from the configuration file.\v"
-				 "Example:\n"
-				 "  quorate member remove events 4 --dry-run";
+static const char remove_doc[] =
+	"Remove nodes from a log. Removing a voter leaves fewer copies, so the command asks first. "
+	"A node deletes its replica of a log that was created while the cluster ran, and keeps its "
+	"files of a log from the configuration file.\v"
+	"Example:\n"
+	"  quorate member remove events 4 --dry-run";
 
 static const char replace_doc[] =
 	"Replace a voter, even a dead one, with a new node. The new node joins as a learner and is "
@@ -218,7 +219,7 @@ static const struct ctl_usage_item old_and_new[] = {
 static const struct ctl_usage_item leader[] = {
 	{NULL, 0, "[NODE]", NULL, CTL_AT_OWN(change.leader), ctl_usage_node}, {0}};
 
-#define CHANGE ctl_takes_partition, ctl_takes_log, ctl_takes_yes, ctl_takes_no_wait
+#define CHANGE ctl_takes_partition, ctl_takes_log, ctl_takes_no_wait
 
 const struct ctl_verb ctl_member_list = {.doc = list_doc,
 					 .items = {ctl_takes_partition, ctl_takes_any_log},
@@ -227,29 +228,32 @@ const struct ctl_verb ctl_member_list = {.doc = list_doc,
 					 .watches = true};
 const struct ctl_verb ctl_member_add = {
 	.doc = add_doc,
-	.items = {CHANGE, ctl_takes_dry_run, nodes, force, kept_up, learner},
+	.items = {CHANGE, ctl_takes_yes, ctl_takes_dry_run, nodes, force, kept_up, learner},
 	.check = check,
 	.run = change,
 	CTL_OWNS()};
-const struct ctl_verb ctl_member_promote = {.doc = promote_doc,
-					    .items = {CHANGE, ctl_takes_dry_run, nodes, force},
-					    .check = check,
-					    .run = change,
-					    CTL_OWNS()};
-/* Only these two name the action, which marks them as destructive and gives them --dry-run. */
+const struct ctl_verb ctl_member_promote = {
+	.doc = promote_doc,
+	.items = {CHANGE, ctl_takes_yes, ctl_takes_dry_run, nodes, force},
+	.check = check,
+	.run = change,
+	CTL_OWNS()};
+/* Naming the action marks this verb as destructive, and gives it --dry-run and --yes. */
 const struct ctl_verb ctl_member_remove = {.doc = remove_doc,
 					   .items = {CHANGE, nodes, force},
 					   .check = check,
 					   .run = change,
 					   .action = &ctl_action_change_members,
 					   CTL_OWNS()};
-const struct ctl_verb ctl_member_replace = {.doc = replace_doc,
-					    .items = {CHANGE, old_and_new, force, kept_up},
-					    .check = check,
-					    .run = change,
-					    .action = &ctl_action_change_members,
-					    CTL_OWNS()};
-const struct ctl_verb ctl_member_transfer = {.doc = transfer_doc,
-					     .items = {CHANGE, ctl_takes_dry_run, leader},
-					     .run = change,
-					     CTL_OWNS()};
+const struct ctl_verb ctl_member_replace = {
+	.doc = replace_doc,
+	.items = {CHANGE, ctl_takes_yes, ctl_takes_dry_run, old_and_new, force, kept_up},
+	.check = check,
+	.run = change,
+	.destroys = true,
+	CTL_OWNS()};
+const struct ctl_verb ctl_member_transfer = {
+	.doc = transfer_doc,
+	.items = {CHANGE, ctl_takes_yes, ctl_takes_dry_run, leader},
+	.run = change,
+	CTL_OWNS()};

@@ -20,6 +20,7 @@
 #include "control/shared/base/names.h"
 #include "control/shared/base/plain.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/loss.h"
 #include "control/shared/membership/change.h"
 #include "control/shared/membership/report.h"
 
@@ -43,6 +44,7 @@ struct command {
 	struct ctl_member_order order;
 	struct ctl_member_changes change;
 	struct ctl_progress progress;
+	char *loss; /* of the plans; NULL: none */
 };
 
 static enum ctl_exit look(struct command *command, qr_ns timeout)
@@ -105,8 +107,12 @@ static bool show(const struct command *command, FILE *stream)
 		}
 		free(refusal);
 	}
-	if (json)
+	if (json) {
+		ctl_loss_set(array, command->loss);
 		ctl_rows_print_json(array, command->arguments->options);
+	} else if (command->arguments->dry_run) {
+		ctl_request_print_loss(command->loss);
+	}
 	json_decref(array);
 	(void)fflush(stream);
 	return !refused;
@@ -239,17 +245,16 @@ static void warn_of_survival(const struct ctl_member_changes *change)
 	}
 }
 
-/* Whether the person agrees, or is not asked. */
-static bool is_agreed(const struct command *command)
+static enum ctl_exit confirm(const struct command *command)
 {
 	const struct ctl_arguments *arguments = command->arguments;
 
-	if (arguments->yes || !ctl_confirm_can()) {
+	if (command->loss == NULL || arguments->yes) {
 		warn_of_survival(&command->change);
-		return true;
+		return CTL_EXIT_OK;
 	}
 	(void)show(command, arguments->options->json ? stderr : stdout);
-	return ctl_confirm(NULL, "continue? [y/N] ");
+	return ctl_confirm_loss(arguments->yes, NULL, "%s", command->loss);
 }
 
 /* ---- carrying it out ---- */
@@ -338,6 +343,7 @@ static bool submit(struct command *command, enum ctl_exit *ret_result)
 	struct ctl_arguments filled = *arguments;
 	json_t *operation;
 
+	filled.yes |= command->loss != NULL; /* The user has accepted it already. */
 	filled.body = body_of(&command->order.change);
 	*ret_result = ctl_request_send(&filled, &ctl_action_change_members, &request, &operation);
 	json_decref(filled.body);
@@ -447,10 +453,12 @@ static enum ctl_exit run(struct command *command)
 		wait_for_others(command);
 	if (!wait_for_peace(command) || !ctl_member_change_plan(&command->change))
 		return CTL_EXIT_FAILED;
+	command->loss = ctl_member_change_loss(&command->order, command->cluster, &command->views);
 	if (arguments->dry_run)
 		return show(command, stdout) ? CTL_EXIT_OK : CTL_EXIT_FAILED;
-	if (!is_allowed(command) || (!is_done(&command->change) && !is_agreed(command)))
-		return CTL_EXIT_FAILED;
+	result = is_allowed(command) ? confirm(command) : CTL_EXIT_FAILED;
+	if (result != CTL_EXIT_OK)
+		return result;
 	if (is_for_daemons(command) && submit(command, &result))
 		return result;
 	return carry_out(command);
@@ -499,6 +507,7 @@ enum ctl_exit ctl_member_run_change(const struct ctl_arguments *arguments,
 	ctl_member_change_init(&command.change);
 	if (result == CTL_EXIT_OK)
 		result = run(&command);
+	free(command.loss);
 	ctl_member_change_fini(&command.change);
 	ctl_member_views_fini(&command.views);
 	return result;

@@ -149,7 +149,7 @@ static void print_plan(const struct ctl_arguments *arguments, json_t *plan)
 const struct ctl_verb ctl_node_drain = {.doc = drain_doc,
 					.object = ctl_takes_node,
 					.action = &ctl_action_drain_node,
-					.question = "drain this node? [y/N] ",
+					.items = {ctl_takes_yes},
 					.print = print_plan,
 					.follows = true};
 

@@ -188,13 +188,6 @@ static void advise(const struct ctl_options *options)
 	free(config);
 }
 
-static bool may_require(const struct ctl_arguments *arguments)
-{
-	return arguments->yes || arguments->options->json || !ctl_confirm_can() ||
-	       ctl_confirm(NULL,
-			   "refuse every program that has no credentials, from now on? [y/N] ");
-}
-
 static enum ctl_exit enable(struct ctl_arguments *arguments)
 {
 	struct ctl_options *options = arguments->options;
@@ -205,9 +198,11 @@ static enum ctl_exit enable(struct ctl_arguments *arguments)
 	enum seal_mode mode = mode_of(security);
 
 	json_decref(security);
-	if (result == CTL_EXIT_OK && mode < SEAL_MODE_REQUIRED && goal == SEAL_MODE_REQUIRED &&
-	    !may_require(arguments))
-		return CTL_EXIT_FAILED;
+	if (result == CTL_EXIT_OK && mode < SEAL_MODE_REQUIRED && goal == SEAL_MODE_REQUIRED) {
+		result = ctl_confirm_loss(
+			arguments->yes, NULL,
+			"the cluster would refuse every program that has no credentials, for good");
+	}
 	if (result == CTL_EXIT_OK && mode == SEAL_MODE_OFF) {
 		result = ctl_cluster_key_spread(options);
 		if (result == CTL_EXIT_UNHEALTHY)

@@ -53,8 +53,8 @@ extern const struct ctl_usage_item ctl_takes_name[];
 	const struct ctl_verb ctl_##noun##_alter = {                                               \
 		CTL_THING_CHANGE(of, alter_##noun), .doc = alter_doc,                              \
 		.items = {ITEMS, ALTER_ITEMS}, .prepare = ctl_thing_prepare, __VA_ARGS__};         \
-	const struct ctl_verb ctl_##noun##_delete = {CTL_THING_CHANGE(of, delete_##noun),          \
-						     .doc = delete_doc,                            \
-						     .question = "delete it? [y/N] "}
+	const struct ctl_verb ctl_##noun##_delete = {                                              \
+		CTL_THING_CHANGE(of, delete_##noun), .doc = delete_doc,                            \
+		.loss = "this deletes the " #noun " for good"}
 
 #endif

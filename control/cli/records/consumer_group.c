@@ -4,10 +4,12 @@
  */
 #include "control/cli/command.h"
 #include "control/cli/records/connection.h"
+#include "control/cli/request.h"
 #include "control/cli/terminal/confirm.h"
 #include "control/cli/terminal/rows.h"
 #include "control/shared/base/names.h"
 #include "control/shared/cluster/consumer_groups.h"
+#include "control/shared/cluster/loss.h"
 #include "control/shared/records/moment.h"
 
 #include <stdlib.h>
@@ -33,7 +35,8 @@ static const char describe_doc[] =
 
 static const char reset_doc[] =
 	"Move a consumer group's offsets, so that it reads records again or skips them.\v"
-	"Stop the group's members first. The command creates a group that does not exist.\n\n"
+	"Stop the group's members first. The command creates a group that does not exist, and asks "
+	"first if an existing one would skip records.\n\n"
 	"Examples:\n"
 	"  quorate consumer-group reset orders billing --to-time 2h --dry-run\n"
 	"  quorate consumer-group reset orders billing --to-end\n"
@@ -175,17 +178,24 @@ static enum ctl_exit print_group(struct ctl_arguments *arguments,
 
 /* ---- reset and delete ---- */
 
-/* True if the group has no live members, and the person at a terminal agrees. */
-static bool may_change(const struct ctl_arguments *arguments, struct ctl_groups_request *request,
-		       const json_t *group)
+/* Check that the group has no live members. Then show or confirm the loss, and free it. */
+static enum ctl_exit check_change(const struct ctl_arguments *arguments,
+				  struct ctl_groups_request *request, json_t *group, char *loss)
 {
+	enum ctl_exit result = CTL_EXIT_OK;
 
 	(void)fflush(stdout);
-	if (exit_of(request, ctl_groups_check_idle(request, group)) != CTL_EXIT_OK)
-		return false;
-	if (arguments->dry_run || arguments->yes || !ctl_confirm_can())
-		return true;
-	return ctl_confirm(NULL, "%s consumer group '%s'? [y/N] ", arguments->verb, request->group);
+	if (exit_of(request, ctl_groups_check_idle(request, group)) != CTL_EXIT_OK) {
+		result = CTL_EXIT_FAILED;
+	} else if (arguments->dry_run && is_table(arguments->options)) {
+		ctl_request_print_loss(loss);
+	} else if (arguments->dry_run) {
+		ctl_loss_set(group, loss);
+	} else if (loss != NULL) {
+		result = ctl_confirm_loss(arguments->yes, NULL, "%s", loss);
+	}
+	free(loss);
+	return result;
 }
 
 /* A table shows the plan before the question. JSON and CSV appear only after success. */
@@ -212,11 +222,9 @@ static enum ctl_exit reset_group(struct ctl_arguments *arguments,
 	if (is_table(options) &&
 	    (arguments->dry_run || ctl_groups_check_idle(request, plan) == QUORATE_OK))
 		ctl_rows_print_of(columns, json_incref(plan), "partitions", options);
-	if (!may_change(arguments, request, plan)) {
-		result = CTL_EXIT_FAILED;
-	} else if (!arguments->dry_run) {
+	result = check_change(arguments, request, plan, ctl_loss_of_reset(plan));
+	if (result == CTL_EXIT_OK && !arguments->dry_run)
 		result = exit_of(request, ctl_groups_apply(request, plan));
-	}
 	if (result == CTL_EXIT_OK && is_table(options)) {
 		printf("consumer group '%s' %s reset\n", arguments->name,
 		       arguments->dry_run ? "would be" : "was");
@@ -235,11 +243,9 @@ static enum ctl_exit delete_group(struct ctl_arguments *arguments,
 
 	if (result != CTL_EXIT_OK)
 		return result;
-	if (!may_change(arguments, request, group)) {
-		result = CTL_EXIT_FAILED;
-	} else if (!arguments->dry_run) {
+	result = check_change(arguments, request, group, ctl_loss_of_offsets(group));
+	if (result == CTL_EXIT_OK && !arguments->dry_run)
 		result = exit_of(request, ctl_groups_delete(request));
-	}
 	if (result == CTL_EXIT_OK && arguments->options->json) {
 		ctl_rows_print_json(group, arguments->options);
 	} else if (result == CTL_EXIT_OK) {

@@ -243,6 +243,7 @@ static enum ctl_exit force(const struct ctl_arguments *arguments, struct quorate
 	int error = ctl_transactions_list(client, arguments->name, transactions);
 	const json_t *transaction = json_array_get(transactions, 0);
 	json_t *parts = json_object_get(transaction, "parts");
+	enum ctl_exit result;
 
 	if (error != QUORATE_OK)
 		return exit_of(error);
@@ -256,15 +257,13 @@ static enum ctl_exit force(const struct ctl_arguments *arguments, struct quorate
 			     "commit: use --force abort");
 		return CTL_EXIT_FAILED;
 	}
-	if (!arguments->yes) {
-
+	if (!arguments->yes)
 		ctl_rows_print_table(part_columns, parts, stderr, 0);
-		if (!ctl_confirm(arguments->own->verdict,
-				 "\nA partition that is not listed may end the other "
-				 "way. Type '%s' to force it on these parts: ",
-				 arguments->own->verdict))
-			return CTL_EXIT_FAILED;
-	}
+	result = ctl_confirm_loss(arguments->yes, arguments->own->verdict,
+				  "this forces the verdict on these parts, and a partition that is "
+				  "not listed may end the other way");
+	if (result != CTL_EXIT_OK)
+		return result;
 	return force_parts(arguments, client, parts,
 			   commits ? QUORATE_TRANSACTION_COMMITTED : QUORATE_TRANSACTION_ABORTED);
 }
@@ -298,9 +297,12 @@ static enum ctl_exit resolve(const struct ctl_arguments *arguments, struct quora
 	int error = quorate_transaction_state(client, arguments->name, &state);
 
 	if (error == QUORATE_OK && state == QUORATE_TRANSACTION_OPEN) {
-		if (!arguments->yes && ctl_confirm_can() &&
-		    !ctl_confirm(NULL, "the transaction is still open. Abort it? [y/N] "))
-			return CTL_EXIT_FAILED;
+		enum ctl_exit result =
+			ctl_confirm_loss(arguments->yes, NULL,
+					 "the transaction is still open, and would be aborted");
+
+		if (result != CTL_EXIT_OK)
+			return result;
 		(void)ctl_transactions_list(client, arguments->name, transactions);
 	}
 	error = quorate_transaction_outcome(client, arguments->name, &state);
@@ -335,8 +337,6 @@ static void check_resolve(void *fields, const struct argp_state *state)
 
 	if (verdict != NULL && strcmp(verdict, "commit") != 0 && strcmp(verdict, "abort") != 0)
 		ctl_usage_refuse(state, "'%s' is not a verdict: give commit or abort", verdict);
-	if (verdict != NULL && !arguments->yes && !ctl_confirm_can())
-		ctl_usage_refuse(state, "there is no terminal to confirm --force: add --yes");
 }
 
 static const struct ctl_usage_item transaction_id[] = {

@@ -130,11 +130,8 @@ bool ctl_recover_control_log(struct ctl_recovery *recovery)
 		(void)printf("Dry run: node %u is unchanged.\n", recovery->node->node);
 		return true;
 	}
-	if (!recovery->arguments->yes && !ctl_confirm_can()) {
-		ctl_complain("nothing was changed: accept this with --yes");
-		return false;
-	}
-	if (!(recovery->arguments->yes || ctl_confirm(NULL, "Replace the control log? [y/N] ")) ||
+	if (ctl_confirm_loss(recovery->arguments->yes, NULL, "this replaces the control log") !=
+		    CTL_EXIT_OK ||
 	    !ctl_place_hand_over(&recovery->place) || !run_control_tool(recovery, voters, false))
 		return false;
 	ctl_recovery_print_next_steps(

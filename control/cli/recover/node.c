@@ -259,8 +259,9 @@ static bool prepare(struct ctl_recovery *recovery)
 static bool may_replace(struct ctl_recovery *recovery)
 {
 	if (must_ask(recovery) &&
-	    !ctl_confirm(NULL, "Accept these losses, and move the old files in %s aside? [y/N] ",
-			 recovery->place.data))
+	    ctl_confirm_loss(recovery->arguments->yes, NULL,
+			     "this accepts these losses, and moves the old files in %s aside",
+			     recovery->place.data) != CTL_EXIT_OK)
 		return false;
 	return !is_survivor(recovery) || are_others_silent(recovery);
 }

@@ -259,16 +259,9 @@ static enum ctl_exit confirm_delete(const struct ctl_arguments *arguments)
 	json_decref(service);
 	if (result != CTL_EXIT_OK || count == 0)
 		return result;
-	if (!ctl_confirm_can()) {
-		ctl_complain("service '%s' has %llu instance%s, which would get no more calls: use "
-			     "--yes to delete it",
-			     arguments->name, count, count == 1 ? "" : "s");
-		return CTL_EXIT_USAGE;
-	}
-	return ctl_confirm(NULL, "Delete service '%s' and its %llu instance%s? [y/N] ",
-			   arguments->name, count, count == 1 ? "" : "s")
-		       ? CTL_EXIT_OK
-		       : CTL_EXIT_FAILED;
+	return ctl_confirm_loss(arguments->yes, NULL,
+				"service '%s' has %llu instance%s, which would get no more calls",
+				arguments->name, count, count == 1 ? "" : "s");
 }
 
 static void print_deleted(const struct ctl_arguments *arguments, json_t *answer)

@@ -222,16 +222,15 @@ static void plan_parts(struct ctl_plan *plan, const struct ctl_arguments *argume
 
 static enum ctl_exit apply(struct ctl_plan *plan, const struct ctl_arguments *arguments)
 {
+	enum ctl_exit result;
+
 	if (geteuid() != 0) {
 		ctl_complain("nothing was changed: run this as root");
 		return CTL_EXIT_FAILED;
 	}
-	if (!arguments->yes && !ctl_confirm_can()) {
-		ctl_complain("nothing was changed: without a terminal, add --yes");
-		return CTL_EXIT_USAGE;
-	}
-	if (!arguments->yes && !ctl_confirm(NULL, "Apply this plan? [y/N] "))
-		return CTL_EXIT_FAILED;
+	result = ctl_confirm_loss(arguments->yes, NULL, "this plan changes the machine");
+	if (result != CTL_EXIT_OK)
+		return result;
 	if (!ctl_plan_apply(plan))
 		return CTL_EXIT_FAILED;
 	/* Memory is less fragmented at a boot. */

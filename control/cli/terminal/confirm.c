@@ -2,7 +2,6 @@
  * Questions go to stderr, so that what a program reads from stdout stays clean.
  */
 #include "control/cli/terminal/confirm.h"
-#include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/plain.h"
@@ -17,28 +16,43 @@ bool ctl_confirm_can(void)
 	return ctl_terminal_is(stdin) && ctl_terminal_is(stderr);
 }
 
-bool ctl_confirm(const char *name, const char *question, ...)
+static bool ask(const char *word, const char *loss)
 {
-	va_list arguments;
-	char *expanded;
-	char *plain;
+	char *question = ctl_names_expand(
+		word != NULL ? ctl_heap_print("%s. Type '%s' to continue: ", loss, word)
+			     : ctl_heap_print("%s. Continue? [y/N] ", loss));
+	char *plain = ctl_plain_for(stderr, question);
 	char answer[256] = "";
-	bool agrees;
 
-	va_start(arguments, question);
-	expanded = ctl_names_expand(ctl_heap_vprint(question, arguments));
-	va_end(arguments);
-	plain = ctl_plain_for(stderr, expanded);
-	(void)fflush(stdout);
 	(void)fputs(plain, stderr);
 	(void)fflush(stderr);
 	free(plain);
-	free(expanded);
+	free(question);
 	if (fgets(answer, sizeof(answer), stdin) != NULL)
 		answer[strcspn(answer, "\r\n")] = '\0';
-	agrees = name != NULL ? strcmp(SEAL_LOG_NAME(answer), SEAL_LOG_NAME(name)) == 0
-			      : answer[0] == 'y' || answer[0] == 'Y';
-	if (!agrees)
-		ctl_complain("%snothing was changed", name != NULL ? "that is not its name: " : "");
-	return agrees;
+	return word != NULL ? strcmp(SEAL_LOG_NAME(answer), SEAL_LOG_NAME(word)) == 0
+			    : answer[0] == 'y' || answer[0] == 'Y';
+}
+
+enum ctl_exit ctl_confirm_loss(bool has_yes, const char *word, const char *loss, ...)
+{
+	enum ctl_exit result = CTL_EXIT_OK;
+	va_list arguments;
+	char *text;
+
+	if (has_yes)
+		return CTL_EXIT_OK;
+	va_start(arguments, loss);
+	text = ctl_heap_vprint(loss, arguments);
+	va_end(arguments);
+	(void)fflush(stdout);
+	if (!ctl_confirm_can()) {
+		ctl_complain("%s. Nothing was changed: without a terminal, add --yes", text);
+		result = CTL_EXIT_USAGE;
+	} else if (!ask(word, text)) {
+		ctl_complain("%snothing was changed", word != NULL ? "that does not match: " : "");
+		result = CTL_EXIT_FAILED;
+	}
+	free(text);
+	return result;
 }

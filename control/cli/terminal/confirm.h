@@ -1,17 +1,24 @@
 /*
- * Asking a person before something is changed: on a terminal, and not with --yes.
+ * The CLI's one rule for changes that destroy something: ask on a terminal, and need --yes without
+ * one. A change that destroys nothing does not come here.
  */
 #ifndef CTL_CLI_CONFIRM_H
 #define CTL_CLI_CONFIRM_H
 
+#include "control/shared/base/complain.h"
+
 #include <stdbool.h>
 
-/** Whether somebody is there to be asked. */
+/** True if there is a terminal to ask on. For a command that works long before its question. */
 bool ctl_confirm_can(void);
 /**
- * Whether the person agrees; if not, that nothing was changed has been told.
- * @param name  has to be typed, for what cannot be taken back; NULL: a 'y' will do.
+ * Get the user's consent to a loss. Returns CTL_EXIT_OK, or else prints why not: CTL_EXIT_FAILED if
+ * the user declines, and CTL_EXIT_USAGE if there is no terminal.
+ * @param has_yes  the command has --yes.
+ * @param word     must be typed, for the gravest losses; NULL: 'y' will do.
+ * @param loss     the format of a sentence without its full stop.
  */
-bool ctl_confirm(const char *name, const char *question, ...) __attribute__((format(printf, 2, 3)));
+enum ctl_exit ctl_confirm_loss(bool has_yes, const char *word, const char *loss, ...)
+	__attribute__((format(printf, 3, 4)));
 
 #endif

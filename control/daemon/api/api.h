@@ -81,6 +81,19 @@ unsigned ctl_api_status_of(const char *problem);
  */
 bool ctl_api_find_repeated(const struct ctl_http_call *call, bool *ret_repeated);
 
+/* ---- confirm.c: changes that destroy something ---- */
+
+/** True if a Kafka gateway sends the request for one of its clients. That grants no right. */
+bool ctl_api_is_from_kafka(const struct ctl_http_call *call);
+/** True if ?confirm= repeats `name`, so the loss does not matter. A dry run still wants it. */
+bool ctl_api_is_confirmed(const struct ctl_http_call *call, const char *name);
+/** Refuse an unconfirmed request's loss, unless it is NULL or this is a dry run. */
+bool ctl_api_may_lose(const struct ctl_http_call *call, const char *name, const char *loss);
+/** Add the loss to a dry run's finished answer, and free it. */
+void ctl_api_show_loss(const struct ctl_http_call *call, char *loss);
+/** A picture that was begun after this call, if the nodes allow that. To ctl_watch_release. */
+const struct ctl_picture *ctl_api_newest_picture(const struct ctl_http_call *call);
+
 /* ---- body.c ---- */
 
 /**
@@ -137,6 +150,13 @@ char *ctl_api_config_for(const struct ctl_http_call *call, qr_node node);
  * True also if the request changes none. False: in the answer.
  */
 bool ctl_api_may_revise(const struct ctl_http_call *call);
+/**
+ * Find the loss of a change of the path's log, and check that the request may cause it.
+ * @param asked     has the settings that the body names.
+ * @param ret_loss  for ctl_api_show_loss, also after a refusal.
+ */
+bool ctl_api_may_alter(const struct ctl_http_call *call, const struct qr_log_settings *asked,
+		       char **ret_loss);
 /** After that change, wait until no leader can use the old settings. False: in the answer. */
 bool ctl_api_await_settings(const struct ctl_http_call *call);
 

@@ -6,6 +6,7 @@
 #include "control/daemon/placement/disks.h"
 #include "control/shared/base/assignment.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/loss.h"
 
 /* The group's reassignment, if that is still in progress; else NULL. */
 static json_t *find_pending(const struct ctl_state *state, const struct ctl_member_view *view)
@@ -30,7 +31,8 @@ static json_t *find_pending(const struct ctl_state *state, const struct ctl_memb
 	X(NODES, before, "When it began", ctl_assignment_nodes(row, "before"))
 static const struct ctl_resource pending = CTL_RESOURCE("MovingGroup", PENDING);
 #define ALL(X) X(LIST, groups, "", groups, .of = &pending)
-const struct ctl_resource ctl_api_reassignments = CTL_RESOURCE("Reassignments", ALL);
+#define ALL_OR_PLANNED(X) ALL(X) CTL_LOSS_ROW
+const struct ctl_resource ctl_api_reassignments = CTL_RESOURCE("Reassignments", ALL_OR_PLANNED);
 
 void ctl_api_get_reassignments(const struct ctl_http_call *call)
 {
@@ -135,12 +137,33 @@ static bool has_room(const struct ctl_http_call *call, const struct ctl_state *s
 	return false;
 }
 
+/* `groups` have passed add_row. An undo restores the earlier replicas, and so loses none. */
+static char *find_loss(const struct ctl_picture *picture, const json_t *groups)
+{
+	struct ctl_shrinkage shrinkage = {0};
+
+	for (size_t i = 0; i < json_array_size(groups); i++) {
+		const json_t *wanted = json_array_get(groups, i);
+		const struct ctl_member_view *view = ctl_member_views_find(
+			&picture->members, (qr_group)ctl_json_number(wanted, "group"));
+		qr_nodes replicas = ctl_assignment_nodes(wanted, "replicas");
+
+		if (replicas != 0) {
+			ctl_shrinkage_add(&shrinkage, view->group,
+					  view->members.configuration.voters, replicas);
+		}
+	}
+	return ctl_loss_of_voters(&shrinkage, picture->cluster);
+}
+
 void ctl_api_reassign(const struct ctl_http_call *call)
 {
 	const json_t *groups = json_object_get(call->request->body, "groups");
 	const struct ctl_picture *picture;
 	const struct ctl_state *state;
+	const char *cluster = call->daemon->config->cluster;
 	bool is_valid = true;
+	char *loss = NULL;
 	json_t *table;
 
 	if (!ctl_api_body(call, &ctl_api_reassignment, NULL) ||
@@ -152,10 +175,13 @@ void ctl_api_reassign(const struct ctl_http_call *call)
 	for (size_t i = 0; is_valid && i < json_array_size(groups); i++)
 		is_valid = add_row(call, state, picture, json_array_get(groups, i), table);
 	is_valid = is_valid && has_room(call, state, picture->cluster, groups);
+	if (is_valid && !ctl_api_is_confirmed(call, cluster))
+		loss = find_loss(picture, groups);
 	ctl_ledger_unlock(call->daemon->ledger);
 	ctl_watch_release(call->daemon->watch, picture);
-	if (is_valid &&
+	if (is_valid && ctl_api_may_lose(call, cluster, loss) &&
 	    ctl_api_begin(call, "cluster.reassign", json_pack("{s:O}", "groups", table)))
 		ctl_api_get_reassignments(call);
+	ctl_api_show_loss(call, loss);
 	json_decref(table);
 }

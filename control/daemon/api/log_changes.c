@@ -36,6 +36,7 @@ struct log_request {
 	bool starts_degraded; /* a replica has been placed on a node that does not answer */
 	struct ctl_reservation reservation;
 	char alias[QR_NAME_MAX + 1]; /* `log` points here if the body has a full name */
+	char *loss;		     /* of a change, for a dry run's answer; or NULL */
 };
 
 static bool is_internal(const char *log)
@@ -814,7 +815,9 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 	if (repeated) /* the state answers with the first outcome */
 		return true;
 	(void)!ctl_ledger_catch_up(call->daemon->ledger, QR_SECOND);
-	if (count_missing(call->daemon, request) && !ctl_http_flag(call->request, "force") &&
+	/* Gateways always force, for compacted topics. No Kafka client may end an election. */
+	if (count_missing(call->daemon, request) &&
+	    (!ctl_http_flag(call->request, "force") || ctl_api_is_from_kafka(call)) &&
 	    !ctl_records_spares_election(call))
 		return false;
 	if (request->asked.partitions != 0 &&
@@ -834,7 +837,9 @@ static bool prepare_growth(const struct ctl_http_call *call, struct log_request 
 	ctl_json_set(args, "placement", placement);
 	ctl_json_set(args, "group", json_integer(first));
 	/* A request that the state refuses must not raise the limit. */
-	return ctl_api_would_accept(call, "log.grow", args) && make_room(call, request);
+	return ctl_api_would_accept(call, "log.grow", args) &&
+	       ctl_api_may_alter(call, &request->asked.settings, &request->loss) &&
+	       make_room(call, request);
 }
 
 static void grow(const struct ctl_http_call *call, struct log_request *request, json_t *args)
@@ -847,13 +852,17 @@ static void grow(const struct ctl_http_call *call, struct log_request *request, 
 	json_decref(args);
 }
 
-static void change_settings(const struct ctl_http_call *call, const char *name, json_t *args)
+static void change_settings(const struct ctl_http_call *call, struct log_request *request,
+			    json_t *args)
 {
+	const char *name = request->asked.log;
+
 	/* If the seeding fails, the state answers that there is no such log. */
 	if (dp_config_log(call->daemon->config, name) != NULL && json_object_size(args) > 1 &&
 	    !ctl_http_flag(call->request, "dry_run"))
 		(void)!ctl_seed_logs(call->daemon->ledger, call->daemon->config);
 	if (ctl_api_may_revise(call) &&
+	    ctl_api_may_alter(call, &request->asked.settings, &request->loss) &&
 	    ctl_api_command(call, "log.alter", json_incref(args), NULL) &&
 	    ctl_api_await_settings(call))
 		ctl_api_get_log(call);
@@ -878,7 +887,7 @@ void ctl_api_alter_log(const struct ctl_http_call *call)
 	} else if (json_object_get(args, "partitions") != NULL) {
 		grow(call, &request, args);
 	} else {
-		change_settings(call, name, args);
+		change_settings(call, &request, args);
 	}
 	/* A dry run answers with the log as it is, but with the rules that it would get. */
 	if (ctl_http_flag(call->request, "dry_run") &&
@@ -886,4 +895,5 @@ void ctl_api_alter_log(const struct ctl_http_call *call)
 		ctl_json_set(call->answer->json, "rules",
 			     ctl_api_rules_json(call, name, &request.asked.settings));
 	}
+	ctl_api_show_loss(call, request.loss);
 }

@@ -15,6 +15,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/loss.h"
 #include "control/shared/membership/close.h"
 
 #include "dataplane/client/quorate_transactions.h"
@@ -389,7 +390,6 @@ static bool check_transactions(const struct ctl_http_call *call, struct deletion
 
 static bool is_permitted(const struct ctl_http_call *call, const char *name)
 {
-	const char *confirmed = ctl_http_query(call->request, "confirm");
 	const struct dp_config *config = call->daemon->config;
 	const struct dp_log_config *section = dp_config_log(config, name);
 
@@ -406,13 +406,21 @@ static bool is_permitted(const struct ctl_http_call *call, const char *name)
 				  "listed",
 			"log '%s' is defined in the configuration file", name);
 	}
-	if (!ctl_http_flag(call->request, "dry_run") &&
-	    (confirmed == NULL || strcmp(SEAL_LOG_NAME(confirmed), name) != 0)) {
-		return ctl_http_problem(
-			call->answer, 400, "not-confirmed", "add ?confirm= and the log's name",
-			"deleting log '%.64s' deletes its records on all nodes, for good", name);
-	}
 	return true;
+}
+
+/* Returns NULL if the request has confirmed the deletion. */
+static char *find_loss(const struct ctl_http_call *call, const char *name)
+{
+	const struct ctl_picture *picture;
+	char *loss;
+
+	if (ctl_api_is_confirmed(call, name))
+		return NULL;
+	picture = ctl_api_newest_picture(call);
+	loss = ctl_loss_of_deletion(name, picture->cluster);
+	ctl_watch_release(call->daemon->watch, picture);
+	return loss;
 }
 
 /* The partitions that the log has now; 0: it was deleted. */
@@ -550,13 +558,15 @@ static bool was_finished(const struct ctl_http_call *call, struct deletion *dele
 	  deletion.is_unarchived, .optional = true)                                                \
 	X(TEXT, warning, "Why the deletion is not confirmed, and what that risks",                 \
 	  warning == NULL ? json_null() : json_string(warning), .none = true)
-const struct ctl_resource ctl_api_deleted_log = CTL_RESOURCE("DeletedLog", DELETED);
+#define DELETED_OR_PLANNED(X) DELETED(X) CTL_LOSS_ROW
+const struct ctl_resource ctl_api_deleted_log = CTL_RESOURCE("DeletedLog", DELETED_OR_PLANNED);
 
 void ctl_api_delete_log(const struct ctl_http_call *call)
 {
 	struct deletion deletion = {.name = call->request->parts[0]};
 	bool repeated;
 	json_t *args;
+	char *loss;
 
 	if (ctl_http_flag(call->request, "force") &&
 	    !ctl_gate_require(call, CTL_RULE_LOG_ADMIN, deletion.name))
@@ -564,6 +574,15 @@ void ctl_api_delete_log(const struct ctl_http_call *call)
 	if (!is_permitted(call, deletion.name) || !ctl_api_find_repeated(call, &repeated))
 		return;
 	args = json_pack("{s:s}", "name", deletion.name);
+	loss = find_loss(call, deletion.name);
+	/* Nobody is asked to confirm a deletion that the state refuses. */
+	if (loss != NULL && !ctl_http_flag(call->request, "dry_run")) {
+		if (ctl_api_would_accept(call, "log.delete", args))
+			(void)ctl_api_may_lose(call, deletion.name, loss);
+		json_decref(args);
+		free(loss);
+		return;
+	}
 	/* A repeated request must close nothing: the name may belong to a new log by now. */
 	if (((repeated || close_partitions(call, args, &deletion)) &&
 	     ctl_api_command(call, "log.delete", json_incref(args), NULL)) ||
@@ -575,6 +594,7 @@ void ctl_api_delete_log(const struct ctl_http_call *call)
 			(void)json_object_del(call->answer->json, "unarchived");
 		free(warning);
 	}
+	ctl_api_show_loss(call, loss);
 	json_decref(args);
 	free(deletion.leaderless);
 	free(deletion.partitions);

@@ -1,11 +1,13 @@
 /*
- * The two waits around a change of a log's settings (reconciler/spread.c). Owns nothing. If the
- * daemon dies between them, the change takes effect all the same.
+ * What surrounds a change of a log's settings: the check of its loss, and two waits
+ * (reconciler/spread.c). Owns nothing. If the daemon dies between the waits, the change takes
+ * effect all the same.
  */
 #include "control/daemon/api/api.h"
 #include "control/daemon/reconciler/spread.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/loss.h"
 
 #include <poll.h>
 
@@ -70,6 +72,59 @@ bool ctl_api_may_revise(const struct ctl_http_call *call)
 				"the control log, which the change would replace",
 				call->request->parts[0],
 				ctl_units_nodes(spread.newer | spread.silent).text);
+}
+
+/* Returns false if there is no such log. */
+static bool find_change(const struct ctl_http_call *call, const struct qr_log_settings *asked,
+			struct ctl_log_change *ret_change)
+{
+	const char *name = call->request->parts[0];
+	const struct dp_log_config *section = dp_config_log(call->daemon->config, name);
+	const struct ctl_state_log *made =
+		ctl_state_find_log(ctl_ledger_lock(call->daemon->ledger), name);
+	struct ctl_log_change change = {
+		.log = name,
+		.partitions_after = (uint32_t)ctl_json_number(call->request->body, "partitions")};
+	bool exists = section != NULL || made != NULL;
+
+	if (exists) {
+		change.before = change.after = ctl_seed_settings(section, made);
+		change.partitions_before =
+			section != NULL ? section->partitions : made->partition_count;
+	}
+	ctl_ledger_unlock(call->daemon->ledger);
+	for (unsigned row = 0; row < QR_SETTING_COUNT; row++) {
+		if (json_object_get(call->request->body, qr_settings[row].name) != NULL)
+			change.after.values[row] = asked->values[row];
+	}
+	*ret_change = change;
+	return exists;
+}
+
+bool ctl_api_may_alter(const struct ctl_http_call *call, const struct qr_log_settings *asked,
+		       char **ret_loss)
+{
+	const char *name = call->request->parts[0];
+	struct quorate_client *client = NULL;
+	const struct ctl_picture *picture;
+	struct ctl_log_change change;
+	bool is_repeated;
+
+	*ret_loss = NULL;
+	if (ctl_api_is_confirmed(call, name) || !find_change(call, asked, &change) ||
+	    !ctl_loss_is_possible(&change))
+		return true;
+	if (!ctl_api_find_repeated(call, &is_repeated))
+		return false;
+	if (is_repeated) /* the state answers with the first outcome */
+		return true;
+	if (change.after.retention_age_ms != 0)
+		(void)!ctl_ledger_connect(call->daemon->ledger, &client);
+	picture = ctl_api_newest_picture(call);
+	*ret_loss = ctl_loss_of_change(&change, picture->cluster, client);
+	ctl_watch_release(call->daemon->watch, picture);
+	quorate_close(client);
+	return ctl_api_may_lose(call, name, *ret_loss);
 }
 
 /* Tells a command's change of the settings from a daemon's read-back. */

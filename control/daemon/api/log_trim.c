@@ -9,7 +9,7 @@
 #include "control/daemon/api/handlers.h"
 #include "control/daemon/gate/gate.h"
 #include "control/shared/base/heap.h"
-#include "control/shared/base/names.h"
+#include "control/shared/cluster/loss.h"
 #include "control/shared/cluster/positions.h"
 #include "control/shared/membership/close.h"
 
@@ -28,6 +28,8 @@ struct trim {
 	uint32_t closing_count;	    /* of partitions that lose records */
 	struct ctl_closing *closings;
 	uint32_t *numbers; /* of those partitions */
+	uint64_t records;  /* that they lose */
+	char *loss;
 };
 
 static bool refuse(const struct ctl_http_call *call, const char *cause, const char *next)
@@ -37,8 +39,6 @@ static bool refuse(const struct ctl_http_call *call, const char *cause, const ch
 
 static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 {
-	const char *confirmed = ctl_http_query(call->request, "confirm");
-
 	if (!ctl_api_body(call, &ctl_api_trim, &trim->asked))
 		return false;
 	if (trim->log[0] == '_') {
@@ -60,12 +60,6 @@ static bool read_request(const struct ctl_http_call *call, struct trim *trim)
 	if (trim->asked.before_ns != UNSET &&
 	    trim->asked.before_ns / QR_SECOND > (uint64_t)time(NULL) + SKEW_S)
 		return refuse(call, "that time is in the future", "give one that has passed");
-	if (!ctl_http_flag(call->request, "dry_run") &&
-	    (confirmed == NULL || strcmp(SEAL_LOG_NAME(confirmed), trim->log) != 0)) {
-		return ctl_http_problem(
-			call->answer, 400, "not-confirmed", "add ?confirm= and the log's name",
-			"trimming log '%s' deletes records on all nodes, for good", trim->log);
-	}
 	return true;
 }
 
@@ -109,6 +103,7 @@ static bool list_closings(const struct quorate_description *description, struct 
 		matched++;
 		if (position->next <= position->start)
 			continue;
+		trim->records += position->next - position->start;
 		trim->numbers[trim->closing_count] = position->partition;
 		trim->closings[trim->closing_count++] =
 			(struct ctl_closing){.group = partition->group,
@@ -166,12 +161,13 @@ static bool advance(const struct ctl_http_call *call, struct trim *trim, enum ct
 		if (state == CTL_CLOSE_READY || state == CTL_CLOSE_DONE)
 			continue;
 		if (trim->closings[i].status == QR_CONFIG) {
-			return ctl_http_problem(
-				call->answer, 409, "not-trimmed",
-				"let an instance take a snapshot, which trims the log",
-				"%s/%u cannot be trimmed, because its state machine needs "
-				"those records",
-				trim->log, trim->numbers[i]);
+			ctl_http_problem(call->answer, 409, "not-trimmed",
+					 "let an instance take a snapshot, which trims the log",
+					 "%s/%u cannot be trimmed, because its state machine needs "
+					 "those records",
+					 trim->log, trim->numbers[i]);
+			ctl_json_set(call->answer->json, "lacks", json_string("snapshot"));
+			return false;
 		}
 		cause = is_undecided
 				? ctl_heap_print(
@@ -203,22 +199,28 @@ static const struct ctl_resource partition_resource = CTL_RESOURCE("TrimmedParti
 #define TRIMMED(X)                                                                                 \
 	X(TEXT, log, "", trim->log)                                                                \
 	X(FLAG, trimmed, "Not in a dry run", !ctl_http_flag(call->request, "dry_run"))             \
-	X(WHOLE, records, "Of all partitions", records)                                            \
+	X(WHOLE, records, "Of all partitions", trim->records)                                      \
 	X(LIST, partitions, "", partitions, .of = &partition_resource)
-const struct ctl_resource ctl_api_trimmed_log = CTL_RESOURCE("TrimmedLog", TRIMMED);
+#define TRIMMED_OR_PLANNED(X) TRIMMED(X) CTL_LOSS_ROW
+const struct ctl_resource ctl_api_trimmed_log = CTL_RESOURCE("TrimmedLog", TRIMMED_OR_PLANNED);
 
 static json_t *trimmed_json(const struct ctl_http_call *call, const struct trim *trim)
 {
 	json_t *partitions = json_array();
-	uint64_t records = 0;
 
 	for (uint32_t i = 0; i < trim->found.count; i++) {
 		const struct quorate_position *position = &trim->found.at[i];
 
-		records += position->next - position->start;
 		ctl_json_append(partitions, CTL_OBJECT(PARTITION));
 	}
 	return CTL_OBJECT(TRIMMED);
+}
+
+static bool may_trim(const struct ctl_http_call *call, struct trim *trim)
+{
+	if (!ctl_api_is_confirmed(call, trim->log))
+		trim->loss = ctl_loss_of_trim(trim->log, trim->records);
+	return ctl_api_may_lose(call, trim->log, trim->loss) && ctl_http_may_change(call);
 }
 
 void ctl_api_trim_log(const struct ctl_http_call *call)
@@ -229,9 +231,10 @@ void ctl_api_trim_log(const struct ctl_http_call *call)
 			    .asked.partition = UNSET};
 
 	if (read_request(call, &trim) && plan(call, &trim) &&
-	    advance(call, &trim, CTL_CLOSE_UNCHECKED) && ctl_http_may_change(call) &&
+	    advance(call, &trim, CTL_CLOSE_UNCHECKED) && may_trim(call, &trim) &&
 	    (ctl_http_flag(call->request, "dry_run") || advance(call, &trim, CTL_CLOSE_READY)))
 		call->answer->json = trimmed_json(call, &trim);
+	ctl_api_show_loss(call, trim.loss);
 	free(trim.found.at);
 	free(trim.closings);
 	free(trim.numbers);

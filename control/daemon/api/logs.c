@@ -10,6 +10,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/loss.h"
 #include "control/shared/cluster/rules.h"
 #include "control/shared/membership/report.h"
 
@@ -178,7 +179,7 @@ json_t *ctl_api_rules_json(const struct ctl_http_call *call, const char *name,
 const struct ctl_resource ctl_api_log = {
 	.name = "Log",
 	.fields = (const struct ctl_field[]){LOG(CTL_ROW) CTL_NAME_ROW(log) QR_LOG_SETTINGS(
-		SETTING, SETTING, SETTING) PARTITIONS(CTL_ROW){0}}};
+		SETTING, SETTING, SETTING) PARTITIONS(CTL_ROW) CTL_LOSS_ROW{0}}};
 
 /*
  * @param section  of the configuration file; NULL: it was made while the cluster ran.

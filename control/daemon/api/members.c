@@ -198,10 +198,25 @@ static bool is_mistaken(const struct ctl_http_call *call, const struct ctl_membe
 	return true;
 }
 
+/* Returns NULL if the request has confirmed its loss. */
+static char *find_loss(const struct ctl_http_call *call, const struct ctl_member_order *order)
+{
+	const struct ctl_picture *picture;
+	char *loss;
+
+	if (order->change.verb != CTL_CHANGE_REMOVE || ctl_api_is_confirmed(call, order->log))
+		return NULL;
+	picture = ctl_api_newest_picture(call);
+	loss = ctl_member_change_loss(order, picture->cluster, &picture->members);
+	ctl_watch_release(call->daemon->watch, picture);
+	return loss;
+}
+
 void ctl_api_change_members(const struct ctl_http_call *call)
 {
 	struct ctl_member_order order = {.log = call->request->parts[0], .opens = true};
 	bool dry_run = ctl_http_flag(call->request, "dry_run");
+	char *loss = NULL;
 	bool repeated;
 	json_t *args;
 
@@ -218,11 +233,18 @@ void ctl_api_change_members(const struct ctl_http_call *call)
 	if (args == NULL)
 		return;
 	/* what makes no sense the state refuses */
-	if (ctl_state_change_of(args, &order.change) && !repeated && !dry_run &&
-	    is_mistaken(call, &order)) {
-		json_decref(args);
-		return;
+	if (ctl_state_change_of(args, &order.change) && !repeated) {
+		if (!dry_run && is_mistaken(call, &order)) {
+			json_decref(args);
+			return;
+		}
+		loss = find_loss(call, &order);
 	}
-	if (ctl_api_begin(call, "member.change", args))
+	/* Nobody is asked to confirm a change that the state refuses. */
+	if ((loss == NULL || ctl_api_would_accept(call, "member.change", args)) &&
+	    ctl_api_may_lose(call, order.log, loss) &&
+	    ctl_api_begin(call, "member.change", json_incref(args)))
 		answer_plan(call, &order);
+	ctl_api_show_loss(call, loss);
+	json_decref(args);
 }

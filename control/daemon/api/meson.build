@@ -9,6 +9,7 @@ ctl_api_sources = files(
   'call.c',
   'caller.c',
   'command.c',
+  'confirm.c',
   'describe.c',
   'elections.c',
   'events.c',

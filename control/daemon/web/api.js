@@ -11,6 +11,7 @@ export class Problem extends Error {
 	constructor(document) {
 		super(document.detail ?? document.title);
 		this.title = document.title ?? 'It did not work';
+		this.code = document.type?.split('/').pop();
 		this.next = document.next;
 		this.status = document.status;
 	}

@@ -7,6 +7,10 @@
  * for a dry run, and the button works only for what the newest one allowed: allows(plan). learn(plan)
  * may add fields. obstacle(answer) is what keeps it from being done though the daemon has taken it.
  * done(answer) runs after the dialog has closed. previews(values) limits the preview to some values.
+ *
+ * A form that may destroy something names its `log`. The dialog then shows the loss that the daemon finds,
+ * and confirms it only after the user has accepted it. A form that has its own confirmation gives
+ * `rehearsal` instead: the request whose loss is shown.
  */
 import {ask, newKey, Problem} from './api.js';
 import {byId, fill, h} from './dom.js';
@@ -21,6 +25,7 @@ let problem = null;
 let waiting = false; // for a dry run
 let busy = false;    // with the real one
 let failed = false;  // it was, and what it said stays until a field changes
+let accepted = false; // the loss; a change of a field withdraws that
 let sent = null;     // the last request and its key
 
 function values() {
@@ -39,6 +44,14 @@ export function problemView(error) {
 
 const hasPreview = held => form.preview && (form.previews?.(held) ?? true);
 
+const lossOf = answer => (Array.isArray(answer) ? answer[0] : answer)?.loss;
+const withQuery = (path, query) => `${path}${path.includes('?') ? '&' : '?'}${query}`;
+
+function lossView() {
+	return lossOf(plan) && h('div', {class: 'problem', role: 'alert'}, h('p', {}, h('strong', {}, sentence(lossOf(plan)))),
+				 form.log && h('label', {class: 'check'}, h('input', {type: 'checkbox', id: 'accept'}), 'I accept this'));
+}
+
 function foresight(held) {
 	if (problem)
 		return problemView(problem);
@@ -51,7 +64,7 @@ function foresight(held) {
 }
 
 function isAllowed(held) {
-	return !busy && form.request(held) !== null &&
+	return !busy && form.request(held) !== null && (accepted || !form.log || !lossOf(plan)) &&
 	       (!hasPreview(held) || (plan !== null && (form.allows?.(plan) ?? true)));
 }
 
@@ -62,14 +75,16 @@ function render() {
 	const now = values(); // other fields may be there now
 
 	fill(byId('foresight'), foresight(now));
+	fill(byId('loss'), lossView());
+	accepted &&= byId('accept')?.checked ?? false;
 	fill(byId('buttons'), h('button', {type: 'button', 'data-do': 'close'}, 'Close'),
-	     h('button', {class: form.danger ? 'primary danger' : 'primary', disabled: !isAllowed(now)},
+	     h('button', {class: form.danger || lossOf(plan) ? 'primary danger' : 'primary', disabled: !isAllowed(now)},
 	       busy ? 'Under way…' : form.verb(now)));
 }
 
 /* Ask for a dry run, and show what came. Whoever began another one since then shows that instead. */
 async function rehearse() {
-	const request = hasPreview(values()) ? form.request(values()) : null;
+	const request = form.rehearsal?.(values()) ?? (form.log || hasPreview(values()) ? form.request(values()) : null);
 	const number = ++asked;
 	let [answer, error] = [null, null];
 
@@ -77,7 +92,7 @@ async function rehearse() {
 		return;
 	waiting = true;
 	try {
-		answer = await ask(request.method, `${request.path}?dry_run=1`, request.body);
+		answer = await ask(request.method, withQuery(request.path, 'dry_run=1'), request.body);
 	} catch (caught) {
 		error = caught;
 	}
@@ -99,6 +114,14 @@ function startOver() {
 	rehearse();
 }
 
+function takeInput({target}) {
+	accepted = target.id === 'accept' && target.checked;
+	if (target.id === 'accept')
+		render();
+	else
+		startOver();
+}
+
 /* The cluster changes while somebody thinks: so does what is shown, and a passing obstacle passes. */
 function refresh() {
 	if (dialog.open && !busy && !failed && !waiting)
@@ -111,12 +134,15 @@ async function submit(event) {
 		return;
 	const wanted = form;
 	const request = wanted.request(values());
-	const {method, path, body} = request;
+	const {method, body} = request;
+	const path = accepted ? withQuery(request.path, `confirm=${encodeURIComponent(wanted.log)}`) : request.path;
 
 	// Whoever presses again after an answer that did not come asks for the same thing, not for a second one.
 	if (JSON.stringify(request) !== JSON.stringify(sent?.request))
 		sent = {request, key: newKey()};
 	busy = true;
+	waiting = false;
+	asked++;
 	render();
 	try {
 		const answer = await ask(method, path, body, sent.key);
@@ -128,12 +154,14 @@ async function submit(event) {
 		dialog.close();
 		wanted.done?.(answer);
 	} catch (error) {
-		problem = error;
+		// A loss may be newer than the last dry run. The next one shows it.
+		failed = error.code !== 'not-confirmed';
+		problem = failed ? error : null;
 		plan = null;
-		failed = true;
 	}
 	busy = false;
 	render();
+	refresh();
 }
 
 /** Show a form, in place of the one that is open. */
@@ -145,7 +173,7 @@ export function open(next) {
 	fill(dialog, h('form', {id: 'form', autocomplete: 'off'},
 		       h('h2', {id: 'dialog-title'}, form.title), form.note && h('p', {class: 'quiet'}, form.note),
 		       h('div', {id: 'fields'}), h('div', {id: 'foresight', 'aria-live': 'polite'}),
-		       h('div', {id: 'buttons', class: 'buttons'})));
+		       h('div', {id: 'ending'}, h('div', {id: 'loss'}), h('div', {id: 'buttons', class: 'buttons'}))));
 	render();
 	if (!dialog.open)
 		dialog.showModal();
@@ -156,7 +184,7 @@ export function open(next) {
 export const close = () => dialog.close();
 
 dialog.addEventListener('submit', submit);
-dialog.addEventListener('input', startOver);
+dialog.addEventListener('input', takeInput);
 setInterval(refresh, REFRESH_MS);
 
 /* ---- fields ---- */

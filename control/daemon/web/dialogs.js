@@ -77,6 +77,7 @@ function makeForm(view, settings) {
 function alterForm(log, settings) {
 	return {
 		title: `Settings of ${log.log}`,
+		log: log.log,
 		...rulesPreview(settings, log),
 		fields: () => [settingFields(settings, log),
 			       log.managed && h('button', {type: 'button', class: 'danger', 'data-do': 'delete-log',
@@ -92,6 +93,7 @@ function deleteForm(name) {
 		title: `Delete ${name}`,
 		danger: true,
 		note: 'This deletes all of its records on all nodes, for good.',
+		rehearsal: values => ({method: 'DELETE', path: `${logPath(name)}${values.force ? '?force=1' : ''}`}),
 		fields: () => [field(`Type ${name} to confirm`, 'confirm', {required: true, spellcheck: 'false'}),
 			       choice('If the majority of a partition is gone for good', 'force', 'checkbox',
 				      [['1', 'Delete anyway: its nodes may acknowledge appends that are lost']])],

@@ -75,6 +75,7 @@ function moveText({old_offset, offset, start}) {
 
 export const resetForm = ({log, group}) => ({
 	title: `Reset ${group}`,
+	log,
 	note: `This moves the group's offsets in ${log}. Stop its members first.`,
 	danger: true,
 	fields: ({to: [to] = []}) => [

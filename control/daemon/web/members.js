@@ -148,6 +148,7 @@ export function memberForm(log, view) {
 
 	return {
 		title: `Members of ${log}`,
+		log,
 		fields: values => {
 			const chosen = values.partition?.[0];
 

@@ -65,7 +65,7 @@ static int16_t explain(const struct kafka_task *task, const struct kafka_daemon_
 	};
 	const char *lacks = ctl_json_word(answer->json, "lacks");
 
-	if (strcmp(lacks, "capacity") == 0)
+	if (strcmp(lacks, "capacity") == 0 || strcmp(lacks, "snapshot") == 0)
 		return KAFKA_POLICY_VIOLATION;
 	if (strcmp(lacks, "live-nodes") == 0 ||
 	    (task->lacks_nodes && strcmp(answer->problem, "no-room") == 0))
@@ -173,6 +173,11 @@ const struct kafka_topic *kafka_task_find(struct kafka_task *task, enum seal_rig
 		(void)kafka_task_fail(task, KAFKA_TOPIC_AUTHORIZATION_FAILED,
 				      "no role of %s allows that on log '%.*s'",
 				      kafka_subject(task->request), KAFKA_QUOTE(name));
+	} else if (topic != NULL && right != KAFKA_DESCRIBE && kafka_topic_is_internal(topic)) {
+		(void)kafka_task_fail(
+			task, KAFKA_POLICY_VIOLATION,
+			"the gateways need log '%.*s', so Kafka's clients cannot change it",
+			KAFKA_QUOTE(name));
 	} else if (topic != NULL) {
 		memcpy(task->log, topic->name.data, topic->name.size_bytes);
 		task->group = topic->partitions[0].group;

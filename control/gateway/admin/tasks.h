@@ -71,7 +71,10 @@ static inline struct kafka_tasks *kafka_tasks_of(struct kafka_request *request)
 
 /** Renew the index of topics. Returns true only once: when the handler should queue its tasks. */
 bool kafka_tasks_begin(struct kafka_request *request);
-/** Check the right, and set the task's log. Returns NULL after it has failed the task. */
+/**
+ * Check the right, and set the task's log. The gateways' own logs can only be described. Returns
+ * NULL after it has failed the task.
+ */
 const struct kafka_topic *kafka_task_find(struct kafka_task *task, enum seal_right right,
 					  struct qr_span name);
 /** Queue a copy, unless the task has failed. Fails it if it is a duplicate, or one too many. */

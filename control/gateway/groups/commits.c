@@ -11,6 +11,8 @@
 #include "control/shared/base/complain.h"
 #include "control/shared/kafka/coordinator/consumer.h"
 
+#include "consensus/wire/election.h"
+
 #include <inttypes.h>
 #include <nettle/base16.h>
 #include <nettle/sha2.h>
@@ -77,6 +79,9 @@ static int16_t check_names(struct kafka_request *request, struct qr_span group,
 		return KAFKA_GROUP_AUTHORIZATION_FAILED;
 	if (!kafka_may(request, SEAL_READ, topic))
 		return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+	/* A commit would make a state machine skip outputs, or publish them twice. */
+	if (kafka_is_same(group, kafka_text(WIRE_OUTPUTS_GROUP)))
+		return KAFKA_INVALID_GROUP_ID;
 	return kafka_names_admit_group(request->gateway, group)
 		       ? KAFKA_OK
 		       : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;

@@ -17,14 +17,14 @@ ROW(get_autopilot, GET, "/v1/autopilot", NULL, "fresh?", "getAutopilot", "The au
 ROW(set_autopilot, PATCH, "/v1/autopilot", &ctl_api_autopilot_change, "dry_run?", "setAutopilot", "Turn the autopilot on or off, or pause it for maintenance")
 ROW(set_balance, PUT, "/v1/balance", &ctl_api_balance, "dry_run?", "setBalance", "Set whether the cluster balances leadership across the nodes")
 ROW(create_log, POST, "/v1/logs", &ctl_api_new_log, "dry_run?", "createLog", "Create a log")
-ROW(alter_log, PATCH, "/v1/logs/{log}", &ctl_api_log_change, "force? dry_run?", "alterLog", "Change a log's retention, or add partitions", .destroys = true,
+ROW(alter_log, PATCH, "/v1/logs/{log}", &ctl_api_log_change, "confirm force? dry_run?", "alterLog", "Change a log's retention, or add partitions", .destroys = true,
 	.parameters = PARAMETERS(FLAG("force", "add partitions despite compaction or an election")))
 ROW(delete_log, DELETE, "/v1/logs/{log}", NULL, "confirm force? unchecked? dry_run?", "deleteLog", "Delete a log and its records, for good", .destroys = true,
 	.parameters = PARAMETERS(FLAG("force", "delete it even if the archive lacks its end, or partitions cannot be closed; their nodes may then acknowledge appends that are lost"),
 		FLAG("unchecked", "with --force: even if other logs have no leader; their undecided transactions with this log then wait for your verdict")))
 ROW(trim_log, POST, "/v1/logs/{log}/trim", &ctl_api_trim, "confirm dry_run?", "trimLog", "Delete the records before an offset or a time, for good", .destroys = true)
 ROW(restore_log, POST, "/v1/logs/{log}/restore", &ctl_api_restore, "dry_run?", "restoreLog", "Bring a deleted log, or an earlier state of a log, back from the archive")
-ROW(change_members, POST, "/v1/logs/{log}/members", &ctl_api_change, "dry_run? fresh?", "changeMembers", "Change the members or the leader of a log", .destroys = true)
+ROW(change_members, POST, "/v1/logs/{log}/members", &ctl_api_change, "confirm dry_run? fresh?", "changeMembers", "Change the members or the leader of a log", .destroys = true)
 ROW(get_operation, GET, "/v1/operations/{operation}", NULL, "fresh? wait", "getOperation", "An operation")
 ROW(cancel_operation, DELETE, "/v1/operations/{operation}", NULL, "dry_run?", "cancelOperation", "Ask an operation to stop, at the next safe point")
 ROW(set_security, PUT, "/v1/security", &ctl_api_mode, "dry_run?", "setSecurity", "Raise the mode", .destroys = true)

@@ -8,6 +8,7 @@
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/names.h"
+#include "control/shared/cluster/loss.h"
 #include "control/shared/cluster/positions.h"
 
 #include "dataplane/client/quorate_groups.h"
@@ -85,8 +86,9 @@ const struct ctl_resource ctl_groups_summary = CTL_RESOURCE("ConsumerGroupSummar
 	X(TEXT, position, "Its offsets, as 'from' of a read takes them: 0:15,1:40", "")            \
 	X(LIST, partitions, "Those in which the group has an offset", json_array(),                \
 	  .of = &partition_resource)
+#define GROUP_OR_PLANNED(X) GROUP(X) CTL_LOSS_ROW
 const struct ctl_resource ctl_groups_group =
-	CTL_RESOURCE("ConsumerGroup", GROUP, .base = &ctl_groups_summary);
+	CTL_RESOURCE("ConsumerGroup", GROUP_OR_PLANNED, .base = &ctl_groups_summary);
 
 struct listing {
 	const char *log;
@@ -193,9 +195,11 @@ static const struct ctl_resource move_resource = CTL_RESOURCE("ConsumerOffsetCha
 #define RESET(X)                                                                                   \
 	X(TEXT, log, "", request->log)                                                             \
 	X(TEXT, group, "", request->group)                                                         \
+	X(FLAG, existed, "The group had an offset in some partition", group != NULL)               \
 	X(WHOLE, members, "Live members; a reset needs 0", ctl_json_number(group, "members"))      \
 	X(LIST, partitions, "", json_incref(moves), .of = &move_resource)
-const struct ctl_resource ctl_groups_reset = CTL_RESOURCE("ConsumerGroupReset", RESET);
+#define RESET_OR_PLANNED(X) RESET(X) CTL_LOSS_ROW
+const struct ctl_resource ctl_groups_reset = CTL_RESOURCE("ConsumerGroupReset", RESET_OR_PLANNED);
 
 static int add_moves(struct ctl_groups_request *request, const struct ctl_groups_target *target,
 		     const struct ctl_positions *found, const json_t *group, json_t *moves)

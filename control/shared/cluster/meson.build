@@ -11,6 +11,7 @@ ctl_cluster_sources = files(
   'health.c',
   'history.c',
   'holder.c',
+  'loss.c',
   'machines.c',
   'positions.c',
   'query.c',

@@ -135,6 +135,10 @@ json_t *ctl_member_change_dry_run(const struct ctl_member_order *order,
 char *ctl_member_change_mistake(const struct ctl_member_order *order,
 				const struct ctl_cluster *cluster,
 				const struct ctl_member_views *views);
+/** The change's loss (cluster/loss.h). No guarantee rests on a learner, so only voters count. */
+char *ctl_member_change_loss(const struct ctl_member_order *order,
+			     const struct ctl_cluster *cluster,
+			     const struct ctl_member_views *views);
 
 /* ---- carrying it out ---- */
 

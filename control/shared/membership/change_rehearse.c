@@ -3,6 +3,7 @@
  * mistake to ask for it. Nothing is changed, and nobody is waited for.
  */
 #include "control/shared/base/heap.h"
+#include "control/shared/cluster/loss.h"
 #include "control/shared/membership/change.h"
 #include "control/shared/membership/report.h"
 
@@ -123,6 +124,29 @@ json_t *ctl_member_change_dry_run(const struct ctl_member_order *order,
 		plans = plans_json(&rehearsal);
 	*ret_problem = end(&rehearsal);
 	return plans;
+}
+
+char *ctl_member_change_loss(const struct ctl_member_order *order,
+			     const struct ctl_cluster *cluster,
+			     const struct ctl_member_views *views)
+{
+	struct ctl_shrinkage shrinkage = {0};
+	struct rehearsal rehearsal = {0};
+
+	if (order->change.verb != CTL_CHANGE_REMOVE)
+		return NULL;
+	begin(order, cluster, views, &rehearsal);
+	for (uint32_t i = 0; i < rehearsal.change.count; i++) {
+		const struct ctl_member_view *view =
+			ctl_member_change_view(&rehearsal.change, &rehearsal.change.works[i]);
+		/* If no replica answers, any host may be a voter. */
+		qr_nodes voters =
+			view->source != 0 ? view->members.configuration.voters : view->hosts;
+
+		ctl_shrinkage_add(&shrinkage, view->group, voters, voters & ~order->change.nodes);
+	}
+	free(end(&rehearsal));
+	return ctl_loss_of_voters(&shrinkage, cluster);
 }
 
 /* ---- mistakes ---- */

@@ -5,6 +5,7 @@
 #include "control/shared/base/json.h"
 #include "control/shared/base/plain.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/loss.h"
 #include "control/shared/membership/change.h"
 #include "control/shared/membership/report.h"
 
@@ -183,7 +184,7 @@ static json_t *steps_json(const struct ctl_member_work *work, const struct ctl_m
 #define TRANSFER(X)                                                                                \
 	X(NODE, to, "transfer: the new leader; null: any other", order->change.leader,             \
 	  .none = true, .optional = true)
-#define ANY_PLAN(X) PLAN(X) CHANGE(X) TRANSFER(X)
+#define ANY_PLAN(X) PLAN(X) CHANGE(X) TRANSFER(X) CTL_LOSS_ROW
 static const struct ctl_resource partition_plan = CTL_RESOURCE("PartitionPlan", ANY_PLAN);
 const struct ctl_resource ctl_member_plan = {.name = "MemberPlan",
 					     .about = "What a change would do, for each partition",

@@ -349,11 +349,14 @@ static void json_tells_what_is_behind(void **state)
 static void who_is_asked_sees_what_about(void **state)
 {
 	(void)state;
-	add_two();
+	own.change =
+		(struct ctl_change){.kept_up_ms = 600, .verb = CTL_CHANGE_REMOVE, .nodes = TWO};
+	leader.members.peers = TWO;
+	leader.members.state.configuration.voters = ONE | TWO;
 	options.json = true;
 	assert_int_equal(run_at_terminal(ctl_member_run_change), CTL_EXIT_FAILED);
-	assert_non_null(strstr(shown, "step 1:  node 2 joins as a learner"));
-	assert_non_null(strstr(strstr(shown, "step 1:"), "continue? [y/N]"));
+	assert_non_null(strstr(shown, "step 1:"));
+	assert_non_null(strstr(strstr(shown, "step 1:"), "1 copy instead of 2. Continue? [y/N]"));
 	assert_string_equal(said, "");
 	assert_int_equal(atomic_load(&leader.members.changes), 0);
 }
@@ -706,16 +709,14 @@ static void leadership_is_handed_over(void **state)
 	expect_said("events/0: node 2 leads, instead of node 1");
 }
 
-static void who_is_asked_for_a_transfer_sees_which(void **state)
+static void a_transfer_asks_nothing(void **state)
 {
 	(void)state;
 	own.change = (struct ctl_change){.verb = CTL_CHANGE_TRANSFER, .leader = 2};
 	leader.members.peers = TWO;
 	leader.members.state.configuration.voters = ONE | TWO;
-	options.json = true;
-	assert_int_equal(run_at_terminal(ctl_member_run_change), CTL_EXIT_FAILED);
-	assert_non_null(strstr(shown, "events/0: from node 1 to node 2"));
-	assert_string_equal(said, "");
+	arguments.yes = false;
+	assert_int_equal(run(ctl_member_run_change), CTL_EXIT_OK);
 }
 
 static void who_leads_already_is_told(void **state)
@@ -789,7 +790,7 @@ int main(void)
 		TEST(who_is_on_standby_alone_knows_nothing),
 		TEST(a_group_that_is_described_twice_is_listed_once),
 		TEST(leadership_is_handed_over),
-		TEST(who_is_asked_for_a_transfer_sees_which),
+		TEST(a_transfer_asks_nothing),
 		TEST(who_leads_already_is_told),
 		TEST(only_a_voter_that_answers_can_lead),
 		TEST(nobody_takes_over_from_the_only_voter),

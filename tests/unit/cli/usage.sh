@@ -164,7 +164,6 @@ expect 'a trim without a point' 2 'use --before' log trim orders
 expect 'a trim before no point' 2 "--before: 'soon'" log trim orders --before soon
 expect 'a trim before too large an offset' 2 'is not an offset' log trim orders --before 9223372036854775808
 expect 'an audit since no time' 2 "--since: 'soon'" audit --since soon
-expect 'a deletion by nobody' 2 'use --yes' --config good.ini log delete orders
 expect 'an operation by its name' 2 'give its number' operation wait drain
 expect 'a node to drain' 2 "'quorate node list' names them" node drain
 expect 'an unknown word for the autopilot' 2 "'maybe' is not 'on', 'off' or 'pause'" cluster autopilot maybe

@@ -307,7 +307,8 @@ static void retention_bytes_has_no_minimum(void **state)
 {
 	(void)state;
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"a\", \"retention_bytes\": 10}"));
-	json_decref(ask(200, "PATCH /v1/logs/a", JSON, "{\"retention_bytes\": 1}"));
+	expect_problem("PATCH /v1/logs/a", "{\"retention_bytes\": 1}", 400, "not-confirmed");
+	json_decref(ask(200, "PATCH /v1/logs/a?confirm=a", JSON, "{\"retention_bytes\": 1}"));
 }
 
 /* As the command line and the configuration take them. */
@@ -371,7 +372,7 @@ static void a_new_log_has_no_name_like_an_option(void **state)
 	ctl_ledger_result_fini(&result);
 	json_decref(args);
 	json_decref(ask(200, "GET /v1/logs/-x", "", NULL));
-	json_decref(ask(200, "PATCH /v1/logs/-x", JSON, "{\"retention_age_ms\": 1000}"));
+	json_decref(ask(200, "PATCH /v1/logs/-x?confirm=-x", JSON, "{\"retention_age_ms\": 1000}"));
 	json_decref(ask(200, "DELETE /v1/logs/-x?confirm=-x", "", NULL));
 }
 
@@ -414,7 +415,7 @@ static void null_takes_a_bound_away(void **state)
 	(void)state;
 	json_decref(ask(201, "POST /v1/logs", JSON, "{\"log\": \"a\", \"retention_bytes\": null}"));
 	for (unsigned i = 0; i < 4; i++) {
-		json_t *log = ask(200, "PATCH /v1/logs/a", types[i / 2],
+		json_t *log = ask(200, "PATCH /v1/logs/a?confirm=a", types[i / 2],
 				  "{\"retention_bytes\": 134217728, \"retention_age_ms\": 5000}");
 		char body[64];
 
@@ -890,6 +891,22 @@ static void expect_refusal(const char *line, const char *body, int status, const
 	http_reply_fini(&reply);
 }
 
+static void fewer_voters_need_a_confirmation(void **state)
+{
+	static const char removal[] = "{\"verb\": \"remove\", \"nodes\": [3]}";
+	static const char move[] = "{\"groups\": [{\"group\": 1, \"replicas\": [1]}]}";
+	json_t *plans = ask(200, "POST /v1/logs/events/members?dry_run=1", JSON, removal);
+	const char *loss = json_string_value(json_object_get(json_array_get(plans, 0), "loss"));
+
+	(void)state;
+	assert_non_null(strstr(loss, "2 copies instead of 3"));
+	expect_refusal("POST /v1/logs/events/members", removal, 400, loss);
+	expect_refusal("POST /v1/reassignments", move, 400, "1 copy instead of 3");
+	assert_int_equal(json_array_size(fake.ledger.events), 0);
+	json_decref(ask(202, "POST /v1/logs/events/members?confirm=events", JSON, removal));
+	json_decref(plans);
+}
+
 static void unsafe_rules_are_refused_before_they_are_written(void **state)
 {
 	(void)state;
@@ -952,6 +969,7 @@ int main(void)
 		TEST(a_fill_is_told_as_it_is_seen_now),
 		TEST(a_mistaken_change_of_members_is_refused_at_once),
 		TEST(what_is_so_already_is_no_mistake),
+		TEST(fewer_voters_need_a_confirmation),
 		TEST(who_waits_for_an_operation_hears_of_its_end),
 		TEST(nothing_is_governed_without_a_control_log),
 		TEST(a_request_that_is_undecided_names_the_key_to_repeat_it_with),

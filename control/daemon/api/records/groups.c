@@ -11,6 +11,7 @@
 #include "control/daemon/metrics/lag.h"
 #include "control/shared/base/names.h"
 #include "control/shared/cluster/consumer_groups.h"
+#include "control/shared/cluster/loss.h"
 #include "control/shared/records/moment.h"
 
 #include <stdlib.h>
@@ -53,6 +54,16 @@ static void serve(const struct ctl_http_call *call, action *act,
 static void audit(const struct ctl_http_call *call, const char *name)
 {
 	ctl_gate_audit(call, call->request->caller.subject, name, call->request->path, "ok");
+}
+
+/* False: this is a dry run, or the refusal is in the answer. Frees the loss. */
+static bool may_apply(const struct ctl_http_call *call, char *loss)
+{
+	const char *log = call->request->parts[0];
+	bool may = ctl_api_is_confirmed(call, log) || ctl_api_may_lose(call, log, loss);
+
+	ctl_api_show_loss(call, loss);
+	return may && !ctl_http_flag(call->request, "dry_run") && ctl_http_may_change(call);
 }
 
 /* ---- GET ---- */
@@ -206,8 +217,10 @@ static int put(const struct ctl_http_call *call, struct ctl_groups_request *requ
 
 	if (error == QUORATE_OK)
 		error = ctl_groups_check_idle(request, call->answer->json);
-	if (error != QUORATE_OK || ctl_http_flag(call->request, "dry_run") ||
-	    !ctl_http_may_change(call))
+	/* A position is a reader's commit of records that it has processed. */
+	if (error != QUORATE_OK || !may_apply(call, target->kind != CTL_GROUPS_TO_POSITION
+							    ? ctl_loss_of_reset(call->answer->json)
+							    : NULL))
 		return error;
 	error = ctl_groups_apply(request, call->answer->json);
 	if (error == QUORATE_OK &&
@@ -234,8 +247,7 @@ static int erase(const struct ctl_http_call *call, struct ctl_groups_request *re
 
 	if (error == QUORATE_OK)
 		error = ctl_groups_check_idle(request, call->answer->json);
-	if (error != QUORATE_OK || ctl_http_flag(call->request, "dry_run") ||
-	    !ctl_http_may_change(call))
+	if (error != QUORATE_OK || !may_apply(call, ctl_loss_of_offsets(call->answer->json)))
 		return error;
 	error = ctl_groups_delete(request);
 	if (error == QUORATE_OK)
