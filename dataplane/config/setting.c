@@ -206,8 +206,8 @@ static bool log_section_of(const struct dp_config *config, const char **variable
 static bool section_of(const struct dp_config *config, const char **variable, char *section,
 		       size_t section_bytes)
 {
-	static const char *const plain[] = {"cluster", "dataplane", "storage",
-					    "control", "security",  "services"};
+	static const char *const plain[] = {"cluster",	"dataplane", "storage", "control",
+					    "security", "tls",	     "services"};
 
 	for (size_t i = 0; i < sizeof(plain) / sizeof(plain[0]); i++) {
 		if (skip_word(variable, plain[i]))

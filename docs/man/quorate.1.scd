@@ -354,7 +354,7 @@ Many commands have these options:
 
 	With the --code that 'quorate node invite' prints, the machine receives the configuration and the cluster's key, and then its share of the replicas. Run as root on a packaged machine, the command writes both files to /etc/quorate, and starts the units. Otherwise, and with --data, it writes them to DIRECTORY.
 
-	Without a code, the node hosts nothing at first. Run 'quorate node add HOST:PORT' on a machine of the cluster beforehand. For a secured cluster, also copy its key file to DIRECTORY/cluster.key; the daemon must then speak https.
+	Without a code, the node hosts nothing at first. Run 'quorate node add HOST:PORT' on a machine of the cluster beforehand. For a secured cluster, also copy its key file to DIRECTORY/cluster.key.
 
 	If the command is interrupted, repeat it. If you repeat it later with another --host or --address, the node moves there.
 	- *--advertise*=_ADDRESS:PORT_: where clients outside a NAT find this node
@@ -395,6 +395,7 @@ Many commands have these options:
 
 *cluster key*
 	Create the cluster's key file if there is none, and show which keys the nodes have. With --rotate, replace the key while the cluster runs. You copy the file to each machine that has not joined by an invitation. A rotation has three steps. Where the nodes share the file, one call takes them all. Otherwise each call takes one, says where to copy the file, and exits with 3.
+	- *--endorse*: for a file that you edit yourself: print the line by which the key in use vouches for the new, second key's TLS authority
 	- *--rotate*: replace the key, or continue its replacement
 
 *cluster rebalance* [*--dry-run*] [*--no-wait*]
@@ -460,6 +461,10 @@ Many commands have these options:
 *whoami*
 	Show your identity in the cluster, its source, and your roles.
 
+*cluster ca*
+	Print the certificate of the cluster's own authority, for a browser, curl or another client. With --format, print a Kafka client's properties without a login. Those for Java contain the authority, and those for librdkafka expect it in ca.pem. 'quorate client create --format' writes complete files.
+	- *--format*=_KIND_: librdkafka or java: print properties for Kafka's clients
+
 *auth enable* [*--yes*]
 	Secure a running cluster: give all nodes a key, let them seal what they send, and then require credentials from every caller. The command says what to copy where, and exits with 3 while it waits for that; then run it again. With --mode both it stops before the last step, so that programs can get their credentials first. There is no way back.
 	- *--mode*=_both|required_: how far to go; default required
@@ -493,7 +498,8 @@ Many commands have these options:
 	List the clients, and their roles.
 
 *client create* _NAME_ [*--dry-run*]
-	Create a client for a program. Its secret is shown once, or written to a file. The program finds the file of --write by QUORATE\_CREDENTIALS.
+	Create a client for a program. Its secret is shown once, or written to a file. The program finds the file of --write by QUORATE\_CREDENTIALS. The file also names the daemons and their authority, so it works on any machine. With --format, the file has all properties for a Kafka client instead. librdkafka also needs FILE.pem in its working directory.
+	- *--format*=_KIND_: librdkafka or java: write properties for a Kafka client
 	- *--public*: It has no secret and no roles, and only acts for users
 	- *--redirect*=_URI_: a redirect address for logins; can be repeated
 	- *--write*=_FILE_: put its credentials there, with mode 0600
@@ -503,7 +509,7 @@ Many commands have these options:
 	Change a client's roles or redirects, or give it a new secret.
 	- *--new-secret*: Generate a new secret, and end the client's tokens
 	- *--certificate*, *--role*, *--scram*: as for *user create*
-	- *--redirect*, *--write*: as for *client create*
+	- *--format*, *--redirect*, *--write*: as for *client create*
 
 *client delete* _NAME_ [*--dry-run*] [*--yes*]
 	Delete a client. Its tokens and tickets end within a second.
@@ -688,7 +694,7 @@ Many commands have these options:
 	- *--data*=_DIRECTORY_: keep the cluster there
 	- *--fresh*: first delete the records, logs and users of earlier runs
 	- *--hosts*=_NAME_: with --node: the nodes' hosts are NAME1, NAME2 and NAME3
-	- *--listen*=_ADDRESS_: 0.0.0.0: serve the page and Kafka to other hosts too, without TLS; auto: only in a container with its own network; default 127.0.0.1
+	- *--listen*=_ADDRESS_: 0.0.0.0: serve the page and Kafka to other hosts too; auto: only in a container with its own network; default 127.0.0.1
 	- *--node*=_N_: run only this node, as the Compose file does
 	- *--open*: no security: any client may read and change everything
 	- *--port*=_N_: of node 1; default 7100, or the next free one

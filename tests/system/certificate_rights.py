@@ -119,7 +119,7 @@ def refused_renewal(site):
     scrape = ("curl", "-sS", "--noproxy", "*", "--unix-socket", site.socket_path(), "http://localhost/metrics")
     wait_for(lambda: str(site.local().ask("get", "/v1/status").json["problems"]).count("CLIENT CA REFUSED") == count, 60, f"{count} problems")
     status = site.nodes.quorate("status", check=False)
-    equal((status.returncode, status.stdout.count(b"CLIENT CA REFUSED")), (3 if count else 0, count), "the status")
+    equal((status.returncode, status.stderr.count(b"CLIENT CA REFUSED")), (3 if count else 0, count), "the status")
     wait_for(lambda: len(re.findall(rb"_client_ca_refused{.*} 1\n", run(*scrape))) == count, 60, "the metrics")
     equal(site.nodes.quorate("doctor", check=False).stdout.count(b"CLIENT CA REFUSED"), count, "the doctor's warnings")
 

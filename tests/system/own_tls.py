@@ -173,7 +173,8 @@ def an_edited_key_file(site):
 
 def settings_take_precedence(site):
   """A certificate in [tls] replaces the cluster's own"""
-  site.there(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.pem -subj /CN=own -addext subjectAltName=IP:{HOST}")
+  site.there(f"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.pem -subj /CN=own "
+             f"-addext subjectAltName=IP:{HOST}")
   config = Path(site.nodes.config)
   config.write_text(config.read_text().replace("[tls]\n", f"[tls]\ncertificate = {site.folder}/tls.pem\nkey = {site.folder}/tls.key\n"))
   site.daemons.stop(1)

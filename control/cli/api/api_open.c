@@ -433,13 +433,15 @@ static void add_advertised(json_t *addresses, const struct ctl_options *options)
 		const struct dp_node_config *node = &config->nodes[i];
 		struct wire_address at = node->advertise_control;
 
-		if (at.port == 0 && node->advertise.port != 0)
+		if (at.port == 0 && node->advertise.port != 0) {
 			at = (struct wire_address){node->advertise.ip,
 						   wire_daemon_port(node->advertise.port)};
-		if (at.port != 0)
+		}
+		if (at.port != 0) {
 			ctl_json_append(
 				addresses,
 				json_sprintf("https://%s", ctl_units_address(at.ip, at.port).text));
+		}
 	}
 	free(config);
 }
@@ -465,7 +467,7 @@ bool ctl_api_name_daemons(struct ctl_options *options, struct dp_credentials *cr
 	const struct ctl_api *api = options->daemons;
 	const char *ca = dp_daemons_identity(api->daemons)->credentials.ca;
 	const char *first = json_string_value(json_array_get(api->addresses, 0));
-	/* An answer over a Unix socket does not show that the ports' scheme was guessed correctly. */
+	/* An answer over a Unix socket does not show which scheme the ports need. */
 	bool is_socket = first != NULL && dp_daemon_is_socket(first);
 	json_t *caller =
 		is_socket || !options->is_anonymous ? ctl_api_peek(options, 0, "/v1/whoami") : NULL;

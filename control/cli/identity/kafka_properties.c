@@ -30,9 +30,10 @@ static void add_server(struct ctl_kafka_properties *properties, const char *addr
 {
 	size_t used = strlen(properties->servers);
 
-	if (used + 1 + strlen(address) < sizeof(properties->servers))
+	if (used + 1 + strlen(address) < sizeof(properties->servers)) {
 		(void)snprintf(properties->servers + used, sizeof(properties->servers) - used,
 			       "%s%s", used != 0 ? "," : "", address);
+	}
 }
 
 /* The gateways also know those of nodes that have joined, which the configuration may lack. */
@@ -121,9 +122,10 @@ static bool conclude_file(struct dp_file *file, const char *path, bool is_writte
 /* Names and secrets of clients have no character that would need an escape. */
 static bool put_login(int fd, enum ctl_kafka_format format, const char *client, const char *secret)
 {
-	if (format != CTL_KAFKA_JAVA)
+	if (format != CTL_KAFKA_JAVA) {
 		return dprintf(fd, "sasl.username=client:%s\nsasl.password=%s\n", client, secret) >
 		       0;
+	}
 	return dprintf(fd,
 		       "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule "
 		       "required username=\"client:%s\" password=\"%s\";\n",
@@ -134,7 +136,8 @@ bool ctl_kafka_properties_write(const struct ctl_kafka_properties *properties, c
 				const char *client, const char *secret)
 {
 	char *ca_path = ctl_heap_print("%s.pem", path);
-	char *text = ctl_kafka_properties_text(properties, basename(ca_path));
+	const char *slash = strrchr(ca_path, '/');
+	char *text = ctl_kafka_properties_text(properties, slash != NULL ? slash + 1 : ca_path);
 	bool is_written = true;
 	struct dp_file file;
 

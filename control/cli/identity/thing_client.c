@@ -106,9 +106,10 @@ static bool write_file(const struct ctl_arguments *arguments, const char *secret
 	struct dp_credentials credentials = {0};
 	bool is_written;
 
-	if (arguments->own->kafka.format != CTL_KAFKA_NONE)
+	if (arguments->own->kafka.format != CTL_KAFKA_NONE) {
 		return ctl_kafka_properties_write(&arguments->own->kafka, arguments->file,
 						  arguments->name, secret);
+	}
 	is_written = ctl_api_name_daemons(arguments->options, &credentials) &&
 		     dp_credentials_set(&credentials, "client_id", arguments->name) == QR_OK &&
 		     dp_credentials_set(&credentials, "client_secret", secret) == QR_OK &&

@@ -77,9 +77,10 @@ static bool take_turn(struct ctl_http_sorter *sorter)
 	unsigned count = sorter->count;
 	qr_ns now = ctl_clock_now();
 
-	for (unsigned i = 0; i < count; i++)
+	for (unsigned i = 0; i < count; i++) {
 		looks[1 + i] =
 			(struct pollfd){.fd = sorter->silent[i].descriptor, .events = POLLIN};
+	}
 	(void)poll(looks, 1 + count,
 		   count != 0 ? ctl_clock_poll_ms(now, sorter->silent[0].deadline) : -1);
 	now = ctl_clock_now();

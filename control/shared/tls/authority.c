@@ -238,9 +238,10 @@ static void add_line(char **lines, gnutls_x509_crt_t endorsement)
 	gnutls_datum_t encoded = {0};
 
 	if (gnutls_x509_crt_export2(endorsement, GNUTLS_X509_FMT_DER, &der) >= 0 &&
-	    gnutls_base64_encode2(&der, &encoded) >= 0)
+	    gnutls_base64_encode2(&der, &encoded) >= 0) {
 		ctl_heap_add(lines, ENDORSEMENT "%.*s\n", (int)encoded.size,
 			     (const char *)encoded.data);
+	}
 	gnutls_free(encoded.data);
 	gnutls_free(der.data);
 }

@@ -1,6 +1,6 @@
 /*
- * Issuing or loading a certificate with GnuTLS, which also checks that the key belongs to it. A certificate
- * owns its credentials.
+ * Issuing or loading a certificate with GnuTLS, which also checks that the key belongs to it. A
+ * certificate owns its credentials.
  */
 #include "control/shared/tls/certificate.h"
 
@@ -90,9 +90,10 @@ struct ctl_certificate *ctl_certificate_issue(const char *key_file, const char *
 	struct ctl_certificate *certificate = ctl_heap_take(1, sizeof(*certificate));
 
 	certificate->references = 1;
-	if (gnutls_certificate_allocate_credentials(&certificate->credentials) >= 0)
+	if (gnutls_certificate_allocate_credentials(&certificate->credentials) >= 0) {
 		certificate->authority =
 			ctl_authority_issue(key_file, names, certificate->credentials);
+	}
 	if (certificate->authority == NULL || read_dates(certificate) < 0) {
 		ctl_certificate_release(certificate);
 		return NULL;

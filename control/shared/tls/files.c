@@ -180,9 +180,10 @@ static enum qr_error load(struct ctl_tls_files *files)
 		ctl_client_ca_replace(loaded);
 	}
 	files->own.stamp = stamp_of(&files->own);
-	if (files->names == NULL)
+	if (files->names == NULL) {
 		return ctl_certificate_load(files->own.paths[0], files->own.paths[1],
 					    &files->certificate);
+	}
 	files->certificate = ctl_certificate_issue(files->own.paths[0], files->names);
 	files->issued_ms = files->certificate != NULL ? ctl_clock_wall_ms() : 0;
 	return QR_OK;

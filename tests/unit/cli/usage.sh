@@ -279,7 +279,7 @@ for command in status top events 'node list' 'node drain' 'node resume' 'node ba
 	'operation show' 'operation wait' 'operation cancel' 'log create' 'log alter' 'log trim' 'log delete' 'log continue' 'group list' 'group describe' 'config check' 'config show' 'context list' 'context add' \
 	'context use' 'context remove' 'log list' 'log describe' 'member list' 'member add' 'member promote' 'member remove' \
 	'member replace' 'member transfer' append read doctor scrub 'link list' 'link down' 'link up' completion \
-	login logout whoami audit 'auth enable' 'auth can-i' 'cluster key' 'config init' {user,client,role}' '{list,create,alter,delete} \
+	login logout whoami audit 'auth enable' 'auth can-i' 'cluster key' 'cluster ca' 'config init' {user,client,role}' '{list,create,alter,delete} \
 	'transaction '{run,list,describe,resolve} 'archive '{enable,disable,status,list,verify,retire} backup restore verify diff dump \
 	'consumer-group '{list,describe,reset,delete} 'issuer '{list,add,alter,remove} 'token '{create,inspect,revoke} 'key '{list,rotate}; do
 	# shellcheck disable=SC2086 # two words
