@@ -188,8 +188,8 @@ QUORATE_API int quorate_config_create(struct quorate_config **ret_config);
  *   api            control daemons, separated by commas: URLs, HOST:PORT, or paths of sockets. The
  *                  default is the endpoints, at their port + 80. HOST:PORT means TLS, unless the
  *                  host is a loopback address and ca is not set
- *   ca             a file of the authorities that sign the daemons' certificates; default: the
- *                  system's
+ *   ca             a file of the authorities that sign the daemons' certificates, or their PEM
+ *                  text itself, as `quorate client create` writes it; default: the system's
  *   insecure       "yes": credentials may cross a network without TLS
  *   logs           separated by commas: request rights for these logs only, if a ticket is too
  *                  small for all

@@ -41,7 +41,8 @@ A secured cluster requires credentials. A command uses the first of these that e
 . the local credential, which a node of this machine gives to its own user and to root; on a daemon's Unix socket, your uid
 
 A command sends credentials only to the daemons that their file names, and proof of the key only to the daemons of its configuration. It sends neither to another
-machine without TLS: use *https* and *--ca*, or *ssh -L*. A credentials file that names daemons is enough to find the cluster. *quorate whoami* shows your subject.
+machine without TLS. A credentials file and the key bring the cluster's authority; otherwise use *--ca* with the output of *quorate cluster ca*.
+A credentials file that names daemons is enough to find the cluster. *quorate whoami* shows your subject.
 
 Commands that query the state of the nodes, such as *status*, *log describe* and *member*, need *read* on *nodes*.
 
