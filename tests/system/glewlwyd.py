@@ -133,7 +133,7 @@ class Glewlwyd:
             "auth-type-code-enabled": True, "auth-type-client-enabled": True, "auth-type-refresh-enabled": True,
             "pkce-allowed": True, "pkce-required": True, "introspection-revocation-allowed": True,
             "introspection-revocation-allow-target-client": True,
-            "additional-parameters": [{"user-parameter": "groups", "token-parameter": "groups"}]}}
+            "additional-parameters": [{"user-parameter": "groups", "token-parameter": "scp"}]}}
 
     def rotate(self, algorithm):
         """A new key signs, and the old one is published no more."""

@@ -89,7 +89,7 @@ def strangers(on):
 def login(on):
     """quorate login goes through the provider, and the groups of the person decide"""
     on.provider.add_user("ada", "staff auditors")
-    on.nodes.quorate("issuer", "alter", "corp", "--client-id", "cli", "--scope", SCOPE, "--claim", "groups",
+    on.nodes.quorate("issuer", "alter", "corp", "--client-id", "cli", "--scope", SCOPE, "--claim", "scp",
                      "--map", "staff=writer", "--map", "ops=operator")
     with subprocess.Popen(person(on, "login", "--port", str(on.provider.spare_port), "--timeout", f"{PATIENCE_S}s"),
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, "BROWSER": ""}) as command:

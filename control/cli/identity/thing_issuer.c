@@ -16,7 +16,7 @@ static const char create_doc[] =
 	"\v"
 	"Example:\n"
 	"  quorate issuer add corp --url https://id.example.com --audience quorate \\\n"
-	"      --client-id quorate --claim 'groups[]' --map ops=operator";
+	"      --client-id quorate --claim groups --map ops=operator";
 
 static const char alter_doc[] =
 	"Change a provider's settings. An empty value unsets; --map replaces all mappings.\v"

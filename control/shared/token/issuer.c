@@ -263,17 +263,23 @@ static bool holds(const json_t *claim, const char *value, bool by_word)
 	return ctl_json_contains(claim, value);
 }
 
+/* OAuth's scopes are words in one text (RFC 6749 §3.3). Some providers shorten the name. */
+static bool is_scope(const char *path)
+{
+	return strcmp(path, "scope") == 0 || strcmp(path, "scp") == 0;
+}
+
 /* The member `part` of each mapping that applies to the claims, once. */
 static json_t *mapped(const json_t *issuer, const json_t *claims, const char *part)
 {
 	const char *path = has(issuer, "claim") ? ctl_json_word(issuer, "claim") : "roles";
 	size_t length = strlen(path);
-	bool is_list = length > 2 && strcmp(path + length - 2, "[]") == 0;
 	const json_t *claim = claim_at(claims, path); /* A session keeps it under the whole path. */
 	const json_t *mappings = json_object_get(issuer, "mappings");
 	json_t *texts = json_array();
 
-	if (claim == NULL && is_list) {
+	/* Stored issuers may have this suffix, which is no part of the claim's name. */
+	if (claim == NULL && length > 2 && strcmp(path + length - 2, "[]") == 0) {
 		char *name = ctl_heap_print("%.*s", (int)length - 2, path);
 
 		claim = claim_at(claims, name);
@@ -284,7 +290,7 @@ static json_t *mapped(const json_t *issuer, const json_t *claims, const char *pa
 		const char *text = ctl_json_word(mapping, part);
 
 		if (has(mapping, "value") &&
-		    holds(claim, ctl_json_word(mapping, "value"), !is_list) &&
+		    holds(claim, ctl_json_word(mapping, "value"), is_scope(path)) &&
 		    !ctl_json_contains(texts, text))
 			ctl_json_append(texts, json_string(text));
 	}

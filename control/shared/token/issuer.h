@@ -36,9 +36,8 @@ json_t *ctl_issuer_sift(const json_t *issuer, const json_t *keys);
 /** The keys that the description itself gives, as a new array; NULL: they are to be fetched. */
 json_t *ctl_issuer_own_keys(const json_t *issuer);
 /**
- * The roles that claims give, each once: a new array of names. The claim is a list of texts, or a
- * text whose words count each and as a whole. If the issuer's name for the claim ends in "[]", a
- * text is a list of one, and counts only as a whole.
+ * The roles that claims give, each once: a new array of names. The claim is a list of texts, or one
+ * text. Only in the claims `scope` and `scp` does each word of a text count by itself.
  */
 json_t *ctl_issuer_roles(const json_t *issuer, const json_t *claims);
 /** The values of the claim that give these roles; a new reference. */
