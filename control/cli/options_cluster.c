@@ -173,7 +173,7 @@ bool ctl_options_lacks_status(struct ctl_options *options)
 	return lacks;
 }
 
-enum ctl_exit ctl_options_look(struct ctl_options *options)
+static enum ctl_exit look(struct ctl_options *options)
 {
 	enum ctl_exit result = ctl_options_discover(options);
 
@@ -187,23 +187,40 @@ enum ctl_exit ctl_options_look(struct ctl_options *options)
 	return result;
 }
 
-static bool lacks_ticket(const struct ctl_cluster *cluster)
+/* True if no node answers, and a question has ended with this error. */
+static bool is_silent_by(const struct ctl_cluster *cluster, enum qr_error cause)
 {
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		enum qr_error cause = cluster->members[i].cores[0].strange;
-
-		if (cause == QR_TIMED_OUT ||
-		    (cause == QR_DENIED && ctl_credentials_named() != NULL))
+		if (cluster->members[i].cores[0].strange == cause)
 			return ctl_cluster_is_silent(cluster);
 	}
 	return false;
+}
+
+static bool has_unusable_credentials(const struct ctl_cluster *cluster)
+{
+	return ctl_credentials_named() != NULL && is_silent_by(cluster, QR_DENIED);
+}
+
+static bool lacks_ticket(const struct ctl_cluster *cluster)
+{
+	return is_silent_by(cluster, QR_TIMED_OUT) || has_unusable_credentials(cluster);
+}
+
+enum ctl_exit ctl_options_look(struct ctl_options *options)
+{
+	enum ctl_exit result = look(options);
+
+	/* The query has printed the cause. */
+	return result == CTL_EXIT_OK && has_unusable_credentials(options->cluster) ? CTL_EXIT_FAILED
+										   : result;
 }
 
 enum ctl_exit ctl_options_judge(struct ctl_options *options)
 {
 	/* A watch goes on measuring from one look to the next. */
 	bool is_measuring = options->watch && options->cluster != NULL;
-	enum ctl_exit result = ctl_options_look(options);
+	enum ctl_exit result = look(options);
 
 	if (result != CTL_EXIT_OK || is_measuring)
 		return result;

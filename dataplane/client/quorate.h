@@ -198,7 +198,10 @@ QUORATE_API int quorate_config_create(struct quorate_config **ret_config);
  *                  override it
  *   key_file       the cluster's key, which has every right
  *
- * @param value  copied; NULL or empty: the default.
+ * Credentials that are named must be usable: the library then never tries others.
+ *
+ * @param value  copied; NULL or empty: the default. An empty value is refused for token,
+ *               token_file, client_id, client_secret and credentials.
  * Errors: CONFIG: the name is unknown, or the value is invalid; NO_MEMORY.
  */
 QUORATE_API int quorate_config_set(struct quorate_config *config, const char *name,

@@ -147,6 +147,20 @@ def trimming(site):
     equal((trim("journal", 9), first_offset()), (NOT_FOUND, 0), "a trim that was meant for the deleted log")
 
 
+def unusable_credentials(site):
+  """Credentials that are named but unusable fail, although the cluster's key is at hand"""
+  nodes = site.nodes
+  path = tickets.write(nodes, "only-api", f"api = http://{site.daemons.address(1)}\n")
+  for named in (path, path + ".missing", "x" * 5000):
+    for words in (("append", "demo"), ("log", "list"), ("user", "list")):
+      done = nodes.quorate(*words, input=b"x\n", check=False, env={**os.environ, "QUORATE_CREDENTIALS": named})
+      check(done.returncode != 0 and not done.stdout, f"{words} with {named[-20:]}: {done}")
+  check("has none of" in tickets.refusal(nodes, credentials=path, key_file=nodes.key_file), "another reason")
+  check("needs client_secret" in tickets.refusal(nodes, client_id="shop", key_file=nodes.key_file), "another reason")
+  for name in ("token", "token_file", "client_id", "client_secret", "credentials"):
+    check(f"{name} is empty" in tickets.refusal(nodes, error=tickets.CONFIG, **{name: ""}), "another reason")
+
+
 def group_numbers(site):
   """Only an administrator of the nodes chooses a log's group numbers, and cannot use them all up"""
   site.change("post", "/v1/roles", {"name": "team", "grants": [{"resource": "logs", "pattern": "team*", "verbs": ["admin"]}]})
@@ -259,5 +273,5 @@ def administration_socket(site):
 if __name__ == "__main__":
   tap.run([wrong_credentials, kafka_security.strangers, kafka_security.each_request_needs_its_right, kafka_security.verbs_differ, kafka_security.aliases,
            kafka_security.own_logs, kafka_security.consumer_protocol, kafka_security.transactions, kafka_security.daemons_act_for_sessions, sessions_end,
-           other_logs_over_http, trimming, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket],
+           other_logs_over_http, trimming, unusable_credentials, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket],
           running)

@@ -202,10 +202,15 @@ enum qr_error dp_access_find_credentials(const struct dp_identity *identity, con
 		return dp_credentials_load_token(found, ret_reason);
 	if (found->token == NULL && found->client_secret != NULL && found->client_id == NULL)
 		return dp_reason_give(ret_reason, QR_CONFIG, "client_secret needs client_id");
-	if (file != NULL && is_named && !dp_credentials_have_secret(found) && found->api == NULL) {
+	if (dp_credentials_have_secret(found))
+		return QR_OK;
+	/* The caller would go on to the cluster's key, and act with rights that nobody meant. */
+	if (file != NULL && is_named) {
 		return dp_reason_give(ret_reason, QR_CONFIG,
 				      "%s has none of token, token_file and client_secret", file);
 	}
+	if (given->client_id != NULL)
+		return dp_reason_give(ret_reason, QR_CONFIG, "client_id needs client_secret");
 	return QR_OK;
 }
 

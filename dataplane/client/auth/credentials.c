@@ -173,8 +173,10 @@ bool dp_credentials_path(const char *cluster, char ret_path[PATH_MAX], bool *ret
 
 	if (ret_is_named != NULL)
 		*ret_is_named = is_named;
-	if (is_named)
-		return snprintf(ret_path, PATH_MAX, "%s", named) < PATH_MAX;
+	if (is_named) { /* A name that is too long counts as a file that cannot be opened. */
+		(void)snprintf(ret_path, PATH_MAX, "%s", strlen(named) < PATH_MAX ? named : "");
+		return true;
+	}
 	if (!has_base)
 		base = secure_getenv("HOME");
 	if (base == NULL || base[0] != '/' || cluster[0] == '\0' || strchr(cluster, '/') != NULL ||

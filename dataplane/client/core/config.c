@@ -91,8 +91,25 @@ static enum qr_error set_credential(struct quorate_config *config, const char *n
 	return (enum qr_error)dp_explain((int)error);
 }
 
+/** Without such a setting, the client may find the cluster's key, and so gain every right. */
+static bool names_subject(const char *name)
+{
+	static const char *const names[] = {"token", "token_file", "client_id", "client_secret",
+					    "credentials"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (strcasecmp(name, names[i]) == 0)
+			return true;
+	}
+	return false;
+}
+
 int quorate_config_set(struct quorate_config *config, const char *name, const char *value)
 {
+	if (value != NULL && value[0] == '\0' && names_subject(name)) {
+		return DP_REFUSE(QR_CONFIG, "%s is empty: give a value, or leave the setting out",
+				 name);
+	}
 	if (value == NULL)
 		value = "";
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {

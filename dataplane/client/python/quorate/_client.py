@@ -44,10 +44,10 @@ class Client:
       settings["timeout_ms"] = _to_ms("timeout", timeout)
     if endpoints == "":  # as from an unset variable; the library would search, and might find another cluster
       raise ConfigError("endpoints is empty: give HOST:PORT, or omit it to find the cluster as the CLI does")
-    named: dict[str, Setting] = {name: value for name, value in (("endpoints", endpoints), ("cluster", cluster)) if value is not None}
+    named: dict[str, Setting] = {"endpoints": endpoints, "cluster": cluster, **settings}
     self._resources: weakref.WeakValueDictionary[int, Resource] = weakref.WeakValueDictionary()
     self._closing = False
-    self._pump = pump = kind({to_text(name, name): to_text(name, value) for name, value in (named | settings).items()})
+    self._pump = pump = kind({to_text(name, name): to_text(name, value) for name, value in named.items() if value is not None})
     weakref.finalize(self, pump.stop, False).atexit = False
     try:
       await pump.wait(None, lambda: pump.library.quorate_connect_wait(pump.client, 0))
