@@ -195,6 +195,8 @@ QUORATE_API void quorate_writer_resume(struct quorate_writer *writer);
  * one of them takes or lifts the fence in turn; that refuses this writer. The fence has no lease,
  * and outlives the writer. The call first waits for the partition's pending records.
  *
+ * A partition that others write without a fence also needs the right `trim` or `admin`.
+ *
  * @param ret_epoch  grows with every change of the fence; NULL is fine.
  * @param ret_end    one past the last record of the earlier writers; NULL is fine.
  * Errors: AGAIN, INTERRUPTED: repeat the call; NOT_FOUND, NO_MEMORY. Any other fails the partition,

@@ -4,6 +4,7 @@
 #include "tests/sim/security.h"
 
 #include "consensus/base/assert.h"
+#include "consensus/seal/acl.h"
 #include "dataplane/client/protocol/channels.h"
 #include "dataplane/client/protocol/machine.h"
 #include "dataplane/node/state.h"
@@ -161,6 +162,8 @@ static void give_pass(struct sim_world *world, struct sim_client *client)
 		ticket = seal_ticket_of_key("resolver");
 	ticket.expires_ms = now_ms + world->plan->ticket_life_ns / MS;
 	QR_ASSERT(seal_ticket_grant(&ticket, "*", SEAL_APPEND | SEAL_READ | SEAL_GROUP));
+	if (client->is_rival) /* it fences logs that other clients write */
+		QR_ASSERT(seal_ticket_grant(&ticket, "*", SEAL_TRIM));
 	pass = seal_pass_make(&security.ring, &ticket, now_ms, &luck);
 	dp_channels_set_pass(client->channels, &pass, world->now_ns);
 	client->pass_ns = world->now_ns;

@@ -161,6 +161,36 @@ def unusable_credentials(site):
     check(f"{name} is empty" in tickets.refusal(nodes, error=tickets.CONFIG, **{name: ""}), "another reason")
 
 
+def command_of(site, name, *grants):
+  """A new client with these grants, as a function that runs the CLI and returns its exit status and output."""
+  site.role(name, *grants)
+  path = tickets.write(site.nodes, f"{name}.credentials", f"api = http://{site.daemons.address(1)}\nclient_id = {name}\nclient_secret = {site.client(name, name)}\n")
+
+  def command(line, given=b""):
+    done = site.nodes.quorate(*line.split(), input=given, check=False, env={**os.environ, "QUORATE_CREDENTIALS": path})
+    return done.returncode, (done.stdout + done.stderr).decode()
+
+  command.credentials = path
+  return command
+
+
+def fences(site):
+  """The right to append fences a new or a fenced log, but locks no writer out of an ordinary one"""
+  for log in ("fence.shared", "fence.new"):
+    site.nodes.quorate("log", "create", log)
+  command = command_of(site, "fencer", "logs:append:fence.*")
+  equal(command("append fence.shared", b"order\n")[0], 0, "an append")
+  for line in ("elect fence.shared -- true", "append fence.shared --fence"):
+    status, said = command(line)
+    check(status == 1 and "also trim or admin if the log has records" in said, f"{line}: {said}")
+  equal(command("append fence.shared", b"order\n")[0], 0, "a later append")
+  site.nodes.quorate("append", "fence.shared", "--fence", input=b"")
+  for log in ("fence.shared", "fence.new"):
+    steps = ((f"append {log} --fence", b"entry\n"), (f"append {log} --lift-fence", b""), (f"elect {log} -- true", b""),
+             (f"append {log} --lift-fence", b"order\n"), (f"append {log} --fence", b""))
+    equal([command(*step)[0] for step in steps], [0, 0, 0, 0, 1], f"the statuses in {log}")
+
+
 def group_numbers(site):
   """Only an administrator of the nodes chooses a log's group numbers, and cannot use them all up"""
   site.change("post", "/v1/roles", {"name": "team", "grants": [{"resource": "logs", "pattern": "team*", "verbs": ["admin"]}]})
@@ -273,5 +303,5 @@ def administration_socket(site):
 if __name__ == "__main__":
   tap.run([wrong_credentials, kafka_security.strangers, kafka_security.each_request_needs_its_right, kafka_security.verbs_differ, kafka_security.aliases,
            kafka_security.own_logs, kafka_security.consumer_protocol, kafka_security.transactions, kafka_security.daemons_act_for_sessions, sessions_end,
-           other_logs_over_http, trimming, unusable_credentials, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket],
+           other_logs_over_http, trimming, unusable_credentials, fences, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket],
           running)

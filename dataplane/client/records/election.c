@@ -117,6 +117,8 @@ static int check_trouble(struct quorate_election *election)
 				 "arrives: choose a longer lease, and poll more often",
 				 handle->log);
 	}
+	if (error == QUORATE_DENIED && election->is_campaigning)
+		return dp_handle_explain_denied_fence(handle);
 	return error == QUORATE_OK
 		       ? QUORATE_AGAIN
 		       : quorate_explain(handle->client, error, handle->verb, handle->log);

@@ -188,6 +188,19 @@ int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int er
 	return DP_REFUSE((enum qr_error)error, "partition %u: %s", partition, cause.text);
 }
 
+int dp_handle_explain_denied_fence(const struct dp_handle *handle)
+{
+	char shown[DP_SHOWN_BYTES];
+
+	if (dp_access_is_barred(handle->client->udp.access, dp_time_now()))
+		return quorate_explain(handle->client, QUORATE_DENIED, handle->verb, handle->log);
+	return DP_REFUSE(QR_DENIED,
+			 "these credentials have no right to fence '%s': that needs append, and "
+			 "also trim or admin if the log has records and no fence; use a new log, "
+			 "or ask an administrator to run 'quorate append --fence' once",
+			 dp_settings_show(handle->log, shown));
+}
+
 int dp_handle_lack_memory(void)
 {
 	return DP_REFUSE(QR_NO_MEMORY, "out of memory: free some, or lower buffer_bytes");

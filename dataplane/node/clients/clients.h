@@ -141,7 +141,8 @@ void dp_producers_open(struct dp_core *core, struct dp_group *group,
 /** Handle the empty chunk with which a producer ends its session. No reply is sent. */
 void dp_producers_end(struct dp_group *group, const struct wire_chunk *chunk);
 /** Append an entry that takes the fence. Errors: those with which a SESSION_OPEN is refused. */
-QR_MUST_USE enum qr_error dp_producers_take_fence(struct dp_core *core, struct dp_group *group);
+QR_MUST_USE enum qr_error dp_producers_take_fence(struct dp_core *core, struct dp_group *group,
+						  const struct dp_address *from);
 /** Expire the sessions whose clients have left. A later turn retries if the log has no room. */
 void dp_producers_expire(struct dp_core *core, struct dp_group *group);
 

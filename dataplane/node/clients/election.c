@@ -17,16 +17,17 @@ static bool may_win(const struct dp_core *core, const struct dp_group *group,
 	return dp_lease_left_ns(core, group, grant) == 0;
 }
 
-static enum qr_error append_grant(struct dp_core *core, struct dp_group *group,
-				  const struct wire_campaign *campaign)
+static enum qr_error append_grant(struct dp_core *core, const struct dp_tail *request)
 {
+	const struct wire_campaign *campaign = &request->campaign;
+	struct dp_group *group = request->group;
 	struct dp_election *election = &group->leader.election;
 	const struct dp_fence *fence = &group->partition->fence;
 	uint32_t slot;
 	enum qr_error error = dp_cursors_find_room(core, group, WIRE_ELECTION_CURSOR, &slot);
 
 	if (error == QR_OK && (election->spare_epoch == 0 || election->spare_epoch != fence->epoch))
-		error = dp_producers_take_fence(core, group);
+		error = dp_producers_take_fence(core, group, &request->to);
 	if (error != QR_OK)
 		return error;
 	QR_ASSERT(fence->is_held);
@@ -64,7 +65,7 @@ static enum qr_error act(struct dp_core *core, const struct dp_tail *tail)
 		return QR_DENIED;
 	if (campaign->op == WIRE_CAMPAIGN_RUN && !dp_lease_renew(core, group, &grant, campaign)) {
 		if (may_win(core, group, &grant, campaign)) {
-			error = is_settled ? append_grant(core, group, campaign) : QR_BUSY;
+			error = is_settled ? append_grant(core, tail) : QR_BUSY;
 		} else {
 			group->leader.election.waiter = tail->to;
 			group->leader.election.has_waiter = true;

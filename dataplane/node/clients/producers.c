@@ -89,28 +89,52 @@ static enum qr_error find_predecessor(const struct dp_group *group, const uint64
 	return QR_OK;
 }
 
-/** Errors: QR_DENIED for the daemons' logs; those of dp_partition_check_open. */
-static enum qr_error check_fence(const struct dp_group *group, const struct wire_fence *request,
+/**
+ * True if a fence could lock out writers that know nothing of fences: the partition has none, and
+ * has taken records since its start or the last lift. In doubt, it assumes that it has.
+ */
+static bool is_shared(const struct dp_group *group)
+{
+	const struct dp_fence *fence = &group->partition->fence;
+	struct store_prefix lift;
+
+	if (fence->is_held || store_log_end(group->log) == 0)
+		return false;
+	return fence->epoch == 0 || !store_log_prefix(group->log, fence->epoch, &lift) ||
+	       lift.offset != store_log_end(group->log);
+}
+
+/**
+ * Errors: QR_DENIED for the daemons' logs, and for a shared partition unless the client may
+ * even delete its records; those of dp_partition_check_open.
+ */
+static enum qr_error check_fence(struct dp_core *core, const struct dp_group *group,
+				 const struct wire_fence *request, const struct dp_address *from,
 				 enum store_fencing *ret_fencing)
 {
 	enum qr_error error = dp_partition_check_open(group->partition, request, ret_fencing);
 
-	if (error == QR_OK && *ret_fencing != STORE_FENCE_KEEP && dp_group_is_internal(group))
+	if (error != QR_OK || *ret_fencing == STORE_FENCE_KEEP)
+		return error;
+	if (dp_group_is_internal(group))
 		return QR_DENIED;
-	return error;
+	return !is_shared(group) || dp_callers_permit_trim(core, from, &group->config) ? QR_OK
+										       : QR_DENIED;
 }
 
 /** Propose an entry that opens the session, and that expires another one if the table is full. */
 static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
-				 const struct wire_session_open *request, bool is_cleaner)
+				 const struct wire_session_open *request,
+				 const struct dp_address *from, bool is_cleaner)
 {
 	const uint32_t room_bytes = 2 * STORE_SESSION_CHANGE_BYTES;
 	struct store_session_change open = {.op = STORE_SESSION_OPEN,
 					    .nonce = {request->nonce[0], request->nonce[1]}};
 	struct store_session_change expire = {.op = STORE_SESSION_EXPIRE};
-	enum qr_error error = wire_session_is_guest(request->nonce)
-				      ? QR_OK
-				      : check_fence(group, &request->fence, &open.fencing);
+	enum qr_error error =
+		wire_session_is_guest(request->nonce)
+			? QR_OK
+			: check_fence(core, group, &request->fence, from, &open.fencing);
 
 	if (error == QR_OK && wire_session_is_relayed(request->nonce))
 		error = find_predecessor(group, request->nonce, &expire.session);
@@ -133,7 +157,8 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 }
 
 /* Only the opening of a session can take the fence. Nobody uses this one, so it expires soon. */
-enum qr_error dp_producers_take_fence(struct dp_core *core, struct dp_group *group)
+enum qr_error dp_producers_take_fence(struct dp_core *core, struct dp_group *group,
+				      const struct dp_address *from)
 {
 	const struct wire_session_open open = {
 		.nonce = {core->config.node, core->now_ns},
@@ -145,7 +170,7 @@ enum qr_error dp_producers_take_fence(struct dp_core *core, struct dp_group *gro
 	    dp_sessions_find_nonce(group->sessions, open.nonce) != DP_SESSION_NONE)
 		error = QR_BUSY;
 	if (error == QR_OK)
-		error = append_open(core, group, &open, false);
+		error = append_open(core, group, &open, from, false);
 	if (error != QR_OK)
 		return error;
 	dp_sessions_note_left(group->sessions, dp_sessions_find_nonce(group->sessions, open.nonce));
@@ -242,7 +267,7 @@ void dp_producers_open(struct dp_core *core, struct dp_group *group,
 	waiting = dp_opens_remember(core, &request);
 	if (row != DP_SESSION_NONE)
 		return; /* already in the log: the commit triggers the answer */
-	error = append_open(core, group, open, is_cleaner);
+	error = append_open(core, group, open, &from, is_cleaner);
 	if (error == QR_OK)
 		return;
 	dp_opens_reply(core, &request, error);

@@ -376,3 +376,18 @@ bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 	dp_denials_note(core, denial, from, ticket, log != NULL ? request->group : 0);
 	return false;
 }
+
+bool dp_callers_permit_trim(struct dp_core *core, const struct dp_address *from,
+			    const struct dp_group_config *log)
+{
+	if (from->channel == 0 ||
+	    (seal_ticket_rights_with_acls(
+		     &core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket,
+		     log->name) &
+	     SEAL_ADMIN) != 0)
+		return true;
+	dp_denials_note(core, DP_DENIAL_ADMIN, from,
+			&core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket,
+			log->group);
+	return false;
+}

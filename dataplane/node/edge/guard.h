@@ -125,6 +125,9 @@ bool dp_callers_hold_key(const struct dp_core *core, const struct dp_address *fr
 /** Check the client's rights, and record a denial. `log` is NULL for a request about the node. */
 QR_MUST_USE bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 				   const struct dp_client_request *request, const char *log);
+/** Check for the right `trim` or `admin`, for a request whose need depends on the log's state. */
+QR_MUST_USE bool dp_callers_permit_trim(struct dp_core *core, const struct dp_address *from,
+					const struct dp_group_config *log);
 
 /* ---- denials.c: counters and the audit log ---- */
 
