@@ -20,7 +20,8 @@
 
 struct wire_describe {
 	uint64_t request;
-	uint32_t first; /* paging: the first partition wanted, by position */
+	uint32_t first;		     /* paging: the first partition wanted, by position */
+	char log[WIRE_NAME_MAX + 1]; /* of WANTED: the log that the client misses; or empty */
 };
 
 /** The settings of a log that clients apply before they append (log_settings.h). */
@@ -85,8 +86,9 @@ static inline struct wire_address wire_endpoint_address(const struct wire_endpoi
 
 struct wire_description {
 	uint64_t request;
-	uint32_t total; /* partitions in all */
-	uint32_t first; /* position of the first one here */
+	uint32_t total; /* partitions that the client may see */
+	uint32_t first; /* position of the first one here, among those */
+	bool is_denied; /* the client may not see the log that it has named, if there is one */
 	uint32_t partition_count;
 	struct wire_partition partitions[WIRE_DESCRIPTION_PARTITIONS];
 	uint32_t node_count;
@@ -118,6 +120,9 @@ bool wire_is_locked_out(const struct wire_description *description);
 void wire_put_describe(struct qr_writer *writer, const struct wire_describe *describe);
 QR_MUST_USE enum qr_error wire_get_describe(const struct wire_message *message,
 					    struct wire_describe *ret_describe);
+/* WANTED may end the datagram of a DESCRIBE. wire_put_describe writes it if `log` is not empty. */
+#define WIRE_WANTED 56
+QR_MUST_USE enum qr_error wire_next_wanted(struct qr_reader *rest, struct wire_describe *describe);
 void wire_put_description(struct qr_writer *writer, const struct wire_description *description);
 QR_MUST_USE enum qr_error wire_get_description(const struct wire_message *message,
 					       struct wire_description *ret_description);

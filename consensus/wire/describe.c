@@ -47,17 +47,37 @@ void wire_put_describe(struct qr_writer *writer, const struct wire_describe *des
 	qr_write_u64(writer, describe->request);
 	qr_write_u32(writer, describe->first);
 	wire_message_end(writer, header, 0);
+	if (describe->log[0] == '\0')
+		return;
+	header = wire_message_begin(writer, (enum wire_type)WIRE_WANTED, 0);
+	qr_name_write(writer, describe->log);
+	wire_message_end(writer, header, 0);
 }
 
 enum qr_error wire_get_describe(const struct wire_message *message,
 				struct wire_describe *ret_describe)
 {
 	struct qr_reader reader = wire_message_reader(message, WIRE_DESCRIBE);
-	struct wire_describe describe;
+	struct wire_describe describe = {0};
 
 	describe.request = qr_read_u64(&reader);
 	describe.first = qr_read_u32(&reader);
 	return wire_message_accept(&reader, ret_describe, &describe, sizeof(describe));
+}
+
+enum qr_error wire_next_wanted(struct qr_reader *rest, struct wire_describe *describe)
+{
+	char log[QR_NAME_MAX + 1];
+	qr_group group;
+
+	if (!wire_enter_last(rest, WIRE_WANTED, &group))
+		return QR_OK;
+	qr_name_read(rest, log);
+	wire_require(rest, qr_name_is_valid((struct qr_span){(const uint8_t *)log, strlen(log)}));
+	if (!wire_message_is_whole(rest))
+		return QR_MALFORMED;
+	memcpy(describe->log, log, sizeof(describe->log));
+	return QR_OK;
 }
 
 static void put_partition(struct qr_writer *writer, const struct wire_partition *partition)
@@ -180,7 +200,8 @@ void wire_put_description(struct qr_writer *writer, const struct wire_descriptio
 	qr_write_u32(writer, description->first);
 	qr_write_u8(writer, (uint8_t)count);
 	qr_write_u8(writer, (uint8_t)description->node_count);
-	qr_write_zeros(writer, 2);
+	qr_write_u8(writer, description->is_denied);
+	qr_write_zeros(writer, 1);
 	for (uint32_t i = 0; i < count; i++)
 		put_partition(writer, &description->partitions[i]);
 	for (uint32_t i = 0; i < description->node_count; i++)
@@ -201,7 +222,8 @@ enum qr_error wire_get_description(const struct wire_message *message,
 	description.first = qr_read_u32(&reader);
 	description.partition_count = wire_read_at_most(&reader, WIRE_DESCRIPTION_PARTITIONS);
 	description.node_count = wire_read_at_most(&reader, WIRE_DESCRIPTION_NODES);
-	wire_read_zeros(&reader, 2);
+	description.is_denied = wire_read_at_most(&reader, 1) != 0;
+	wire_read_zeros(&reader, 1);
 	wire_require(&reader, (uint64_t)description.first + description.partition_count <=
 					      description.total ||
 				      description.partition_count == 0);

@@ -215,30 +215,6 @@ static struct dp_group_config config_of(const struct dp_host *host,
 	return config;
 }
 
-/** Equal on all nodes that describe the same partitions, and never 0. See wire_has_policies. */
-static uint64_t digest_of(const struct dp_host_roster *roster,
-			  const struct dp_partition *partitions)
-{
-	bool has_policies = false;
-	uint64_t digest = 0;
-
-	for (uint32_t k = 0; k < roster->known_count; k++) {
-		const struct store_roster_log *log = &roster->known[k];
-		const uint64_t numbers[] = {log->group, log->partition, log->hosts};
-		const struct qr_log_settings *settings = &partitions[k].config.settings;
-		const uint64_t policy[] = {settings->kafka_behind_ms, settings->kafka_ahead_ms,
-					   settings->record_max_bytes, settings->kafka_time};
-
-		digest = qr_crc64(digest, numbers, sizeof(numbers));
-		digest = qr_crc64(digest, log->name, strlen(log->name));
-		if ((policy[0] | policy[1] | policy[2] | policy[3]) != 0) {
-			digest = qr_crc64(digest, policy, sizeof(policy));
-			has_policies = true;
-		}
-	}
-	return has_policies ? digest << 2 | 2 : digest | 1;
-}
-
 /** Only a leader can remove a founder, and only a control log gives a layout its version. */
 static struct qr_past past_of(const struct dp_host *host, const struct store_roster_log *log)
 {
@@ -292,10 +268,10 @@ static const struct dp_roster *make_roster(struct dp_host *host)
 		.version = roster->version,
 		.count = roster->known_count,
 		.partitions = partitions,
-		.digest = digest_of(roster, partitions),
 		.sections_sum = sum_sections(roster),
 		.deleted = {roster->deleted[which], roster->saved.closed_count},
 	};
+	roster->published[which].digest = dp_roster_digest(&roster->published[which]);
 	for (uint32_t k = 0; k < roster->known_count; k++) {
 		roster->published[which].has_local_retention |=
 			qr_settings_offload(&partitions[k].config.settings);

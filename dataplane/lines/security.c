@@ -94,10 +94,12 @@ struct dp_line dp_lines_print_denial(qr_node node, const struct dp_denial *denia
 {
 	char ip[INET6_ADDRSTRLEN];
 	struct dp_line line;
-	size_t used = (size_t)snprintf(line.text, sizeof(line.text), "%u %s %u %" PRIu64 " %s %u%s",
-				       node, dp_lines_denial_word(denial->kind), denial->count,
-				       denial->time_ms, qr_ip_print(denial->ip, ip), denial->group,
-				       denial->subject[0] != '\0' ? " " : "");
+	size_t used =
+		(size_t)snprintf(line.text, sizeof(line.text), "%u %s %u %" PRIu64 " %s %u%s%s%s",
+				 node, dp_lines_denial_word(denial->kind), denial->count,
+				 denial->time_ms, qr_ip_print(denial->ip, ip), denial->group,
+				 dp_denial_has_object(denial->kind) ? " " : "", denial->object,
+				 denial->subject[0] != '\0' ? " " : "");
 
 	/* This is not a URL's encoding: daemons read only lower-case digits here. */
 	for (size_t i = 0; i < SEAL_SUBJECT_MAX && denial->subject[i] != '\0'; i++) {
@@ -140,6 +142,16 @@ static bool read_subject(const char *word, char subject[SEAL_SUBJECT_MAX + 1])
 	return true;
 }
 
+static bool read_object(const char *word, struct dp_denial *denial)
+{
+	size_t length = strlen(word);
+
+	if (length == 0 || length >= sizeof(denial->object))
+		return false;
+	memcpy(denial->object, word, length + 1);
+	return true;
+}
+
 bool dp_lines_read_denial(char *line, qr_node *ret_node, struct dp_denial *ret_denial)
 {
 	qr_node node = dp_config_node_number(dp_lines_word(&line));
@@ -152,6 +164,7 @@ bool dp_lines_read_denial(char *line, qr_node *ret_node, struct dp_denial *ret_d
 	    !dp_lines_number(dp_lines_word(&line), UINT64_MAX, &denial.time_ms) ||
 	    !qr_ip_read(dp_lines_word(&line), &denial.ip) ||
 	    !dp_lines_number(dp_lines_word(&line), UINT32_MAX, &group) ||
+	    (dp_denial_has_object(denial.kind) && !read_object(dp_lines_word(&line), &denial)) ||
 	    !read_subject(dp_lines_word(&line), denial.subject))
 		return false;
 	denial.count = (uint32_t)count;

@@ -3,6 +3,7 @@
  *
  *   policy  MODE FLOOR [HASH:OFFSET ...]              required 0 9ae16a3b2f90404f:118
  *   denial  NODE KIND COUNT TIME_MS IP GROUP [SUBJECT]  2 append 3 1798236000000 ::1 7 client:shop
+ *           NODE KIND COUNT TIME_MS IP 0 OBJECT [SUBJECT], for the kinds that have an object
  *
  * `policy set` is followed by a policy, `policy get` answers with one, and `denials` answers with a
  * denial a line. In a subject, blanks, control characters and '%' stand as %XX.

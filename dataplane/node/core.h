@@ -66,6 +66,8 @@ struct dp_roster {
 	uint32_t sections_sum;	  /* as in wire_delays */
 };
 
+/** Equal on all nodes that describe the same partitions, and never 0. See wire_has_policies. */
+uint64_t dp_roster_digest(const struct dp_roster *roster);
 /** NULL: no log has it. */
 const struct dp_partition *dp_roster_partition(const struct dp_roster *roster, qr_group group);
 

@@ -91,6 +91,7 @@ qr_node_sources = files(
   'replication/lanes.c',
   'replication/mail.c',
   'replication/replicate.c',
+  'status/description.c',
   'status/forecast.c',
   'status/recent.c',
   'status/status.c',

@@ -4,6 +4,7 @@
 #ifndef DP_NODE_SECURITY_H
 #define DP_NODE_SECURITY_H
 
+#include "consensus/base/cursor.h"
 #include "consensus/base/ip.h"
 #include "consensus/seal/policy.h"
 
@@ -29,7 +30,8 @@ struct dp_security {
 	X(APPEND, "append") /* a request that the ticket has no right for */                       \
 	X(READ, "read")                                                                            \
 	X(ADMIN, "admin")                                                                          \
-	X(MONITOR, "monitor")
+	X(MONITOR, "monitor")                                                                      \
+	X(DESCRIBE, "describe") /* from here on, the kinds have an `object` instead of a `group` */
 
 enum dp_denial_kind {
 #define DP_DENIAL_ENUM(name, word) DP_DENIAL_##name,
@@ -45,7 +47,13 @@ struct dp_denial {
 	struct qr_ip ip;
 	qr_group group;			    /* APPEND, READ, ADMIN */
 	char subject[SEAL_SUBJECT_MAX + 1]; /* empty for OPEN and FORGED */
+	char object[2 * (QR_NAME_MAX + 1)]; /* LOG, or LOG/GROUP for a consumer group */
 };
+
+static inline bool dp_denial_has_object(enum dp_denial_kind kind)
+{
+	return kind >= DP_DENIAL_DESCRIBE;
+}
 
 struct dp_core;
 

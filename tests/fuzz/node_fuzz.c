@@ -522,8 +522,8 @@ static void step_ask(const uint8_t *bytes)
 				       bytes[3] % 3,
 				       {{group->config.group, group->partition->committed_end},
 					{bytes[5] % 4, read.offset}}};
-	const struct wire_describe describe = {.request = 1,
-					       .first = (uint32_t)fuzz_near(0, bytes[4])};
+	const struct wire_describe describe = {
+		.request = 1, .first = (uint32_t)fuzz_near(0, bytes[4]), .log = {(char)bytes[5]}};
 	const struct wire_status status = {.request = 1, .first = (uint32_t)fuzz_near(0, bytes[4])};
 	struct qr_writer writer = begin_datagram();
 

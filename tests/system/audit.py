@@ -59,7 +59,7 @@ def node_side(site):
     with site.append_as("till", site.client("till", "orders"), "demo") as producer:
         producer.communicate(b"not mine\n", timeout=120)
     check(producer.returncode != 0, "it has appended")
-    wait_record(site, subject="client:till", action="append", object="demo", result="forbidden",
+    wait_record(site, subject="client:till", action="describe", object="demo", result="forbidden",
                 **{"from": "127.0.0.1"})
 
 

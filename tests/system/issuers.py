@@ -138,7 +138,7 @@ def mapping_removed(on):
     """Without its mapping, the same login may append no more"""
     on.nodes.quorate("issuer", "alter", "corp", "--map", "ops=operator")
     appended = as_person(on, "append", "demo", given="too late\n")
-    tap.check(appended.returncode == 1 and "no right to append" in appended.stderr, appended.stderr)
+    tap.check(appended.returncode == 1 and "no right to use 'demo'" in appended.stderr, appended.stderr)
     tap.equal(on.nodes.end(), 1, "records")
 
 

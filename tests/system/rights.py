@@ -191,6 +191,23 @@ def fences(site):
     equal([command(*step)[0] for step in steps], [0, 0, 0, 0, 1], f"the statuses in {log}")
 
 
+def names_of_logs(site):
+  """The nodes tell a tenant only of its own logs, on any page, and deny other names whether or not they exist"""
+  for log in ("own.a", "merger", "own.b"):
+    site.nodes.quorate("log", "create", log, "--partitions", "9")
+  command = command_of(site, "tenant", "logs:append,read:own.*", "consumer-groups:consume:merger")
+  status, said = command("log list -o json")
+  check(status == 0 and "own.a" in said and "own.b" in said and "merger" not in said and "orders" not in said, said)
+  equal([command(f"append {log} -p 8", b"x\n")[0] for log in ("own.a", "own.b")], [0, 0], "the appends to its own logs")
+  for log in ("merger", "mergers"):
+    check(f"no right to use '{log}'" in command(f"read {log}")[1], f"another error for {log}")
+    tickets.refusal(site.nodes, log, credentials=command.credentials)
+  tickets.refusal(site.nodes, "own.c", NOT_FOUND, credentials=command.credentials)
+  with tickets.connected(site.nodes, credentials=command.credentials) as client:
+    site.nodes.quorate("log", "create", "own.c")
+    tickets.call(tickets.lib.quorate_append_wait, tickets.producer_of(client, "own.c"), b"one", ctypes.c_size_t(3), None)
+
+
 def group_numbers(site):
   """Only an administrator of the nodes chooses a log's group numbers, and cannot use them all up"""
   site.change("post", "/v1/roles", {"name": "team", "grants": [{"resource": "logs", "pattern": "team*", "verbs": ["admin"]}]})
@@ -303,5 +320,5 @@ def administration_socket(site):
 if __name__ == "__main__":
   tap.run([wrong_credentials, kafka_security.strangers, kafka_security.each_request_needs_its_right, kafka_security.verbs_differ, kafka_security.aliases,
            kafka_security.own_logs, kafka_security.consumer_protocol, kafka_security.transactions, kafka_security.daemons_act_for_sessions, sessions_end,
-           other_logs_over_http, trimming, unusable_credentials, fences, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket],
+           other_logs_over_http, trimming, unusable_credentials, fences, names_of_logs, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket],
           running)

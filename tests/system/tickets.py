@@ -225,13 +225,13 @@ def refusals(nodes):
     """each refusal says why"""
     good = program(nodes, "orders")
     append(nodes, **good)
-    check("append to 'other'" in refusal(nodes, "other", **good), "a log without the right")
+    check("no right to use 'other'" in refusal(nodes, "other", **good), "a log without the right")
     said = refusal(nodes, client_id="orders", client_secret="not-the-secret")
     check("(401)" in said and "not-the-secret" not in said, "a wrong secret")
     check("cannot be read" in refusal(nodes, token_file=f"{nodes.directory}/none"), "no such file")
     check("same on all machines" in refusal(nodes, key_file=write(nodes, "wrong.key", new_key())), "another key")
     check("none" in refusal(nodes, error=CONFIG, key_file=f"{nodes.directory}/none"), "no key file")
-    check("append to 'demo'" in refusal(nodes, token=token(nodes, "orders")["token"], logs="other"), "a narrow ticket")
+    check("no right to use 'demo'" in refusal(nodes, token=token(nodes, "orders")["token"], logs="other"), "a narrow ticket")
 
 
 def renewal(nodes):

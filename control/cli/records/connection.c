@@ -236,6 +236,10 @@ static enum ctl_exit find_partitions(struct ctl_connection *connection)
 			ctl_complain("%s", quorate_reason());
 			return CTL_EXIT_FAILED;
 		}
+		if (verdict == QUORATE_DENIED) {
+			ctl_connection_complain(connection, CTL_PARTITION_UNSET, QR_DENIED);
+			return CTL_EXIT_FAILED;
+		}
 		error = (enum qr_error)quorate_describe(connection->client, &description);
 	}
 	if (error != QR_OK) {

@@ -139,7 +139,7 @@ static void note_denial(const struct envoy *envoy, qr_node node, const struct dp
 	const char *word = dp_lines_denial_word(denial->kind);
 	bool is_of_log = denial->kind == DP_DENIAL_APPEND || denial->kind == DP_DENIAL_READ ||
 			 denial->kind == DP_DENIAL_ADMIN;
-	bool is_of_right = is_of_log || denial->kind == DP_DENIAL_MONITOR;
+	bool is_of_right = denial->kind >= DP_DENIAL_APPEND;
 	struct ctl_audit_entry entry = {
 		.time_ms = denial->time_ms, .count = denial->count, .node = node};
 
@@ -147,6 +147,7 @@ static void note_denial(const struct envoy *envoy, qr_node node, const struct dp
 	(void)qr_ip_print(denial->ip, entry.from);
 	(void)snprintf(entry.action, sizeof(entry.action), "%s", is_of_right ? word : "datagram");
 	(void)snprintf(entry.result, sizeof(entry.result), "%s", is_of_right ? "forbidden" : word);
+	(void)snprintf(entry.object, sizeof(entry.object), "%s", denial->object);
 	if (is_of_log)
 		name_log(envoy, denial->group, &entry);
 	ctl_gate_note(envoy->gate,

@@ -335,6 +335,11 @@ bool dp_access_is_renewing(const struct dp_access *access)
 	       (access->is_urged && access->look_ns <= access->looked_ns + PAUSE_NS);
 }
 
+bool dp_access_has_roles(const struct dp_access *access)
+{
+	return access->source == SOURCE_DAEMON;
+}
+
 bool dp_access_is_stranded(const struct dp_access *access, qr_ns now_ns)
 {
 	return now_ns >= access->expires_ns && !dp_access_allows_open(access);

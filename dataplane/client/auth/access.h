@@ -95,6 +95,8 @@ bool dp_access_tend(struct dp_access *access, struct dp_client *client, qr_ns no
 qr_ns dp_access_deadline(const struct dp_access *access);
 /** Whether another pass has come since the last refusal, or may still come. */
 bool dp_access_is_renewing(const struct dp_access *access);
+/** True if its tickets come from a daemon, and so may have limited rights. */
+bool dp_access_has_roles(const struct dp_access *access);
 /** Whether it has no pass that is still good, and may not continue unencrypted. */
 bool dp_access_is_stranded(const struct dp_access *access, qr_ns now_ns);
 /** Whether nodes are closed to it until a daemon answers the request that is under way. */

@@ -59,6 +59,16 @@ struct dp_outcome {
 
 #define DP_UNREADY_PAUSE_NS (100 * QR_MS) /* between rounds while a node lacks logs */
 
+#define DP_PROBES_MAX 8
+
+/** Asks a node whether the client may see a log that its description lacks (lookup.c). */
+struct dp_probe {
+	char log[WIRE_NAME_MAX + 1];
+	uint64_t round; /* the latest one that had ended when the node was asked */
+	bool is_asked;
+	bool is_denied;
+};
+
 /** The rounds that fetch the description (metadata.c). */
 struct dp_metadata {
 	uint64_t wanted;
@@ -81,6 +91,8 @@ struct dp_metadata {
 	qr_node source;
 	qr_nodes witnesses; /* the nodes that answered in the last successful round, */
 	qr_nodes unready;   /* apart from these, which may not know all logs yet */
+	struct dp_probe probes[DP_PROBES_MAX];
+	uint32_t next_probe; /* the one to reuse, modulo their number */
 
 	/* the running round */
 	enum dp_depth depth;

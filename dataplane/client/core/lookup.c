@@ -1,9 +1,12 @@
 /*
- * Finds a log by its name in the client's description (metadata.c). Owns no state.
+ * Finds a log by its name in the client's description (metadata.c). Owns the probes.
  *
  * A lookup that misses waits for a round that starts after its request. It reports that a log does
  * not exist only if a majority of the nodes has answered in that round. A node that is cut off may
  * never have heard of the log. A node that has yet to be told its logs does not count.
+ *
+ * A description has only the logs that the client may see. So after a miss, a client with roles
+ * first asks whether it has any right to the name. The answer is the same if no such log exists.
  */
 #include "dataplane/client/core/client.h"
 
@@ -50,10 +53,48 @@ bool dp_lookup_renew(struct dp_lookup_state *lookup, int error)
 	return true;
 }
 
+static void on_probe(void *context, const struct dp_answer *answer)
+{
+	struct dp_probe *probe = context;
+
+	probe->is_asked = false;
+	probe->is_denied = answer->error == QR_OK && answer->description.is_denied;
+}
+
+/** Errors: QUORATE_DENIED, without a reason; QUORATE_AGAIN. A silent node denies nothing. */
+static int check_visible(struct quorate_client *client, const struct dp_lookup_state *lookup,
+			 const char *stored)
+{
+	struct dp_metadata *metadata = &client->metadata;
+	struct dp_probe *probe = &metadata->probes[metadata->next_probe % DP_PROBES_MAX];
+	const struct dp_question question = {.timeout_ns = dp_time_left(lookup->until_ns),
+					     .on_answer = on_probe,
+					     .context = probe};
+
+	for (const struct dp_probe *known = metadata->probes;
+	     known < metadata->probes + DP_PROBES_MAX; known++) {
+		if (known->round < lookup->round || strcmp(known->log, stored) != 0)
+			continue;
+		if (known->is_asked)
+			return QUORATE_AGAIN;
+		return known->is_denied ? QUORATE_DENIED : QUORATE_OK;
+	}
+	if (dp_time_now() >= lookup->until_ns)
+		return QUORATE_OK;
+	if (!probe->is_asked &&
+	    dp_client_ask_visible(client->machine, &question, stored) == QR_OK) {
+		*probe = (struct dp_probe){.round = metadata->ended, .is_asked = true};
+		memcpy(probe->log, stored, strlen(stored));
+		metadata->next_probe++;
+	}
+	return QUORATE_AGAIN;
+}
+
 /** The newest description lacks the partition. */
 static int explain_miss(struct quorate_client *client, struct dp_lookup_state *lookup,
 			const char *log, uint32_t partition)
 {
+	const char *stored = SEAL_LOG_NAME(log);
 	size_t witnesses = 0;
 
 	if (partition != 0 && dp_lookup_known(client, log, 0) != NULL) {
@@ -62,6 +103,12 @@ static int explain_miss(struct quorate_client *client, struct dp_lookup_state *l
 			"partition %u of log '%s' does not exist: use one from 0 to %zu", partition,
 			log,
 			dp_count_partitions(client->partitions, client->partition_count, log) - 1);
+	}
+	if (dp_access_has_roles(client->udp.access) && qr_name_is_valid(seal_text(stored))) {
+		int error = check_visible(client, lookup, stored);
+
+		if (error != QUORATE_OK)
+			return quorate_explain(client, error, "use", log);
 	}
 	for (size_t i = 0; i < client->node_count; i++)
 		witnesses += qr_nodes_has(client->metadata.witnesses, client->nodes[i].node);

@@ -249,6 +249,10 @@ struct dp_question {
 /** Errors: QR_AGAIN  too many under way. The answer comes once, within the timeout. */
 QR_MUST_USE enum qr_error dp_client_ask_describe(struct dp_client *client,
 						 const struct dp_question *question);
+/** The same, and the answer says whether this client may see `log`, which is a valid name. */
+QR_MUST_USE enum qr_error dp_client_ask_visible(struct dp_client *client,
+						const struct dp_question *question,
+						const char *log);
 QR_MUST_USE enum qr_error dp_client_ask_tail(struct dp_client *client,
 					     const struct dp_question *question);
 QR_MUST_USE enum qr_error dp_client_ask_status(struct dp_client *client,

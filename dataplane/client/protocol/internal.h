@@ -220,6 +220,7 @@ struct dp_pending {
 	bool confirms_level;
 	struct dp_place place; /* of a direct question */
 	qr_ns run_until_ns;    /* of a campaign */
+	struct wire_describe describe;
 	union {
 		struct wire_campaign campaign;
 		struct dp_search search;

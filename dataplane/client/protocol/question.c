@@ -54,6 +54,16 @@ enum qr_error dp_client_ask_describe(struct dp_client *client, const struct dp_q
 	return start(client, question, &(struct dp_pending){.type = WIRE_DESCRIBE});
 }
 
+enum qr_error dp_client_ask_visible(struct dp_client *client, const struct dp_question *question,
+				    const char *log)
+{
+	struct dp_pending details = {.type = WIRE_DESCRIBE};
+
+	QR_ASSERT(strlen(log) < sizeof(details.describe.log));
+	memcpy(details.describe.log, log, strlen(log));
+	return start(client, question, &details);
+}
+
 enum qr_error dp_client_ask_tail(struct dp_client *client, const struct dp_question *question)
 {
 	return start(client, question, &(struct dp_pending){.type = WIRE_TAIL});
@@ -233,12 +243,13 @@ static bool choose(const struct dp_client *client, struct dp_pending *pending, q
 
 static void put(struct qr_writer *writer, struct dp_pending *pending)
 {
-	const struct wire_describe describe = {pending->request, pending->question.first};
 	const struct wire_status status = {pending->request, pending->question.first};
 	const struct wire_tail tail = {pending->request};
 
 	if (pending->type == WIRE_DESCRIBE) {
-		wire_put_describe(writer, &describe);
+		pending->describe.request = pending->request;
+		pending->describe.first = pending->question.first;
+		wire_put_describe(writer, &pending->describe);
 	} else if (pending->type == WIRE_STATUS) {
 		wire_put_status(writer, &status);
 		if (pending->confirms_level) {

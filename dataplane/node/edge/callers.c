@@ -218,6 +218,13 @@ unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *
 		&core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket, name);
 }
 
+/* The names of the cluster's own logs are no secret. */
+bool dp_callers_may_see(const struct seal_ticket *ticket, const char *log)
+{
+	return ticket->monitors || log[0] == '_' ||
+	       (seal_ticket_rights_with_acls(ticket, log) & ~(unsigned)SEAL_GROUP) != 0;
+}
+
 bool dp_callers_hold_key(const struct dp_core *core, const struct dp_address *from)
 {
 	return from->channel == 0 ||

@@ -21,32 +21,61 @@ static void count_denial(struct dp_stats *stats, enum dp_denial_kind kind)
 static bool is_alike(const struct dp_denial *a, const struct dp_denial *b)
 {
 	return a->kind == b->kind && a->group == b->group && qr_ip_is_same(a->ip, b->ip) &&
-	       memcmp(a->subject, b->subject, sizeof(a->subject)) == 0;
+	       memcmp(a->subject, b->subject, sizeof(a->subject)) == 0 &&
+	       strcmp(a->object, b->object) == 0;
 }
 
-void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struct dp_address *from,
-		     const struct seal_ticket *ticket, qr_group group)
+/** Merge it with an entry that is alike, or add it if fewer than `limit` wait. False: neither. */
+static bool enqueue(struct dp_guard *guard, const struct dp_denial *denial, uint32_t limit)
 {
-	struct dp_guard *guard = &core->edge.guard;
+	QR_ASSERT(limit <= sizeof(guard->denials) / sizeof(guard->denials[0]));
+	for (uint32_t d = 0; d < guard->denial_count; d++) {
+		if (is_alike(&guard->denials[d], denial)) {
+			guard->denials[d].count += guard->denials[d].count != UINT32_MAX;
+			return true;
+		}
+	}
+	if (guard->denial_count >= limit)
+		return false;
+	guard->denials[guard->denial_count++] = *denial;
+	return true;
+}
+
+static struct dp_denial entry_of(const struct dp_core *core, enum dp_denial_kind kind,
+				 const struct dp_address *from, const struct seal_ticket *ticket)
+{
 	struct dp_denial denial = {
 		.kind = kind,
 		.count = 1,
 		.time_ms = dp_core_wall_clock(core) / 1000000u,
 		.ip = from->ip,
-		.group = group,
 	};
 
-	count_denial(&core->stats, kind);
 	if (ticket != NULL)
 		memcpy(denial.subject, ticket->subject, sizeof(denial.subject));
-	for (uint32_t d = 0; d < guard->denial_count; d++) {
-		if (is_alike(&guard->denials[d], &denial)) {
-			guard->denials[d].count += guard->denials[d].count != UINT32_MAX;
-			return;
-		}
-	}
-	if (guard->denial_count < (from->channel != 0 ? DP_DENIALS_MAX : DP_DENIALS_MAX / 2))
-		guard->denials[guard->denial_count++] = denial;
+	return denial;
+}
+
+void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struct dp_address *from,
+		     const struct seal_ticket *ticket, qr_group group)
+{
+	struct dp_denial denial = entry_of(core, kind, from, ticket);
+
+	denial.group = group;
+	count_denial(&core->stats, kind);
+	(void)enqueue(&core->edge.guard, &denial,
+		      from->channel != 0 ? DP_DENIALS_MAX : DP_DENIALS_MAX / 2);
+}
+
+void dp_denials_note_hidden(struct dp_core *core, const struct dp_address *from,
+			    const struct seal_ticket *ticket, const char *log)
+{
+	struct dp_denial denial = entry_of(core, DP_DENIAL_DESCRIBE, from, ticket);
+
+	QR_ASSERT(strlen(log) <= QR_NAME_MAX);
+	memcpy(denial.object, log, strlen(log));
+	count_denial(&core->stats, denial.kind);
+	(void)enqueue(&core->edge.guard, &denial, DP_DENIALS_MAX);
 }
 
 bool dp_core_take_denial(struct dp_core *core, struct dp_denial *ret_denial)

@@ -29,6 +29,17 @@ struct dp_caller_place {
 	uint64_t use_tick; /* dp_guard.use_tick at the last use */
 };
 
+/** The partitions of a roster that a ticket may see (status/description.c). */
+struct dp_view {
+	uint64_t version; /* of the roster; 0: not computed yet */
+	uint64_t digest;
+	uint32_t count;
+	/* Positions in the roster. Clients poll the first page, so that needs no search. */
+	uint32_t first_page[WIRE_DESCRIPTION_PARTITIONS];
+	uint32_t search_position; /* where the latest search ended, */
+	uint32_t search_rank;	  /* and how many visible partitions precede that */
+};
+
 /** The node's end of a channel. */
 struct dp_caller {
 	struct dp_address address;
@@ -38,6 +49,7 @@ struct dp_caller {
 	uint64_t counter;	   /* of outgoing datagrams */
 	struct dp_replay replay;
 	struct seal_guest guest;
+	struct dp_view view;
 	struct seal_flow in;
 	struct seal_flow out;
 };
@@ -120,6 +132,8 @@ uint64_t dp_callers_subject(const struct dp_core *core, const struct dp_address 
 /** The client's rights to a log or a consumer group; all of them, if it talks in the open. */
 unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *from,
 			   const char *name);
+/** True if the ticket's subject may know whether a log of this name exists. */
+bool dp_callers_may_see(const struct seal_ticket *ticket, const char *log);
 /** True if the client holds the cluster's key, or talks in the open. */
 bool dp_callers_hold_key(const struct dp_core *core, const struct dp_address *from);
 /** Check the client's rights, and record a denial. `log` is NULL for a request about the node. */
@@ -134,6 +148,9 @@ QR_MUST_USE bool dp_callers_permit_trim(struct dp_core *core, const struct dp_ad
 /** Count a denial, and queue it for the audit log. `ticket` is NULL if the sender is unknown. */
 void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struct dp_address *from,
 		     const struct seal_ticket *ticket, qr_group group);
+/** The same for a client that has asked for a log that it may not see. */
+void dp_denials_note_hidden(struct dp_core *core, const struct dp_address *from,
+			    const struct seal_ticket *ticket, const char *log);
 
 /* ---- greetings.c: sending WELCOME and REFUSAL ---- */
 

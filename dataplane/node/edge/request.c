@@ -49,7 +49,9 @@ enum qr_error dp_request_decode(const struct wire_message *message, struct qr_re
 	case WIRE_STEP:
 		return wire_get_step(message, &ret_request->step);
 	case WIRE_DESCRIBE:
-		return wire_get_describe(message, &ret_request->describe);
+		if (wire_get_describe(message, &ret_request->describe) != QR_OK)
+			return QR_MALFORMED;
+		return wire_next_wanted(rest, &ret_request->describe);
 	case WIRE_STATUS:
 		return wire_get_status(message, &ret_request->status);
 	case WIRE_UNDECIDED:

@@ -1,4 +1,4 @@
-/* A core's reports about itself: replies to STATUS and DESCRIBE, and telemetry. */
+/* A core's reports about itself: replies to STATUS, and telemetry. */
 #include "dataplane/node/status/status.h"
 
 #include "consensus/base/reserve.h"
@@ -10,9 +10,8 @@
 #include "dataplane/node/repair/repairs.h"
 #include "dataplane/node/replication/replication.h"
 
-#define REPLICA_ROWS_MAX 64	 /* of a page, because appends wait while the core fills it */
-#define REPLICA_ROWS_BYTES 1013	 /* then the page fits the smallest MTU of IPv6 */
-#define PARTITION_ROWS_BYTES 896 /* likewise, with up to seven nodes */
+#define REPLICA_ROWS_MAX 64	/* of a page, because appends wait while the core fills it */
+#define REPLICA_ROWS_BYTES 1013 /* then the page fits the smallest MTU of IPv6 */
 #define SILENCE_MIN_NS                                                                             \
 	1000000000u /* the least silence after which a member counts as not following */
 
@@ -500,83 +499,4 @@ void dp_status_put(struct dp_core *core, struct qr_writer *writer,
 		wire_put_delays(writer, &delays);
 		wire_put_level(writer, &core->published->level);
 	}
-}
-
-static struct wire_partition describe_partition(struct dp_core *core,
-						const struct dp_group_config *config)
-{
-	const struct dp_group *group = dp_core_find_group(core, config->group);
-	struct wire_partition partition = {
-		.group = config->group,
-		.partition = config->partition,
-		.replicas = config->replicas,
-		.durability = (uint8_t)config->settings.durability,
-		.policy = {config->settings.kafka_behind_ms, config->settings.kafka_ahead_ms,
-			   qr_record_limit(config->settings.record_max_bytes, 0),
-			   config->settings.kafka_time != 0},
-	};
-
-	if (group != NULL && group->phase == DP_PHASE_RUNNING)
-		partition.leader = group->status->leader;
-	memcpy(partition.name, config->name, sizeof(partition.name));
-	return partition;
-}
-
-static void describe_nodes(struct dp_core *core, const struct dp_address *client,
-			   struct wire_description *ret_description)
-{
-	const struct dp_entrance *entrance = dp_core_entrance(core, client->port);
-	const struct dp_nodes *nodes = &core->config.nodes;
-
-	ret_description->node_count =
-		nodes->count < WIRE_DESCRIPTION_NODES ? nodes->count : WIRE_DESCRIPTION_NODES;
-	memcpy(ret_description->nodes, nodes->endpoints[entrance - core->config.entrances],
-	       ret_description->node_count * sizeof(ret_description->nodes[0]));
-	for (uint32_t n = 0; n < ret_description->node_count; n++) {
-		struct wire_endpoint *node = &ret_description->nodes[n];
-
-		if (client->is_local && node->node == core->config.node)
-			node->datagram_max = (uint16_t)entrance->local_max;
-		/* A client that knows only the cluster's name would use a foreign node. */
-		if (qr_nodes_has(core->cluster.history.news.foreign, node->node)) {
-			node->ip = (struct qr_ip){{0}};
-			node->advertised = node->daemon = (struct wire_address){0};
-		}
-	}
-}
-
-void dp_status_put_description(struct dp_core *core, struct qr_writer *writer,
-			       const struct wire_describe *request, const struct dp_address *client)
-{
-	const struct dp_roster *roster = core->published != NULL ? core->published->roster : NULL;
-	struct wire_description page = {.request = request->request, .first = request->first};
-	bool wants_rows = wire_wants_rows(request->first, WIRE_ROWS);
-	uint8_t bytes[PARTITION_ROWS_BYTES];
-	struct wire_rows rows = {0};
-
-	if (roster != NULL) {
-		page.total = roster->count;
-		page.digest =
-			dp_layout_is_incomplete(core) ? (roster->digest | 1) << 2 : roster->digest;
-		page.version =
-			core->published->layout != NULL ? core->published->layout->version : 0;
-	}
-	describe_nodes(core, client, &page);
-	rows.writer =
-		qr_writer_over(bytes, qr_earlier(sizeof(bytes), wire_description_room(&page)));
-	for (uint32_t p = request->first - (wants_rows ? WIRE_ROWS : 0);
-	     roster != NULL && p < page.total && page.partition_count < WIRE_DESCRIPTION_PARTITIONS;
-	     p++) {
-		const struct wire_partition partition =
-			describe_partition(core, &roster->partitions[p].config);
-
-		if (!wants_rows) {
-			page.partitions[page.partition_count++] = partition;
-		} else if (!wire_put_partition_row(&rows, &partition)) {
-			break;
-		}
-	}
-	page.rows = wire_rows_written(&rows);
-	wire_put_description(writer, &page);
-	wire_put_addresses(writer, &page);
 }

@@ -54,8 +54,9 @@ static void the_longest_policy_fits_and_no_longer_one(void **state)
 
 static void a_subject_cannot_make_words_or_lines(void **state)
 {
-	const struct dp_denial denial = {DP_DENIAL_APPEND, 3, 1798236000000u,
-					 {{[15] = 1}},	   7, "sso:a b\n1 open%\xc3\xa4"};
+	const struct dp_denial denial = {
+		DP_DENIAL_APPEND,	    3, 1798236000000u, {{[15] = 1}}, 7,
+		"sso:a b\n1 open%\xc3\xa4", ""};
 	struct dp_line line = dp_lines_print_denial(2, &denial);
 	struct dp_denial again;
 	qr_node node;
@@ -78,6 +79,7 @@ static void what_is_no_denial_is_refused(void **state)
 		{"1 open 4294967296 0 ::1 0"},
 		{"1 open 1 0 here 0"},
 		{"1 open 1 0 ::1"},
+		{"1 describe 1 0 ::1 0"},
 		{"1 read 1 0 ::1 0 a%0"},
 		{"1 read 1 0 ::1 0 a%00"},
 		{"1 read 1 0 ::1 0 1234567890123456789012345678901234567890123456789"},

@@ -87,7 +87,8 @@ static void impossible_descriptions_are_malformed(void **state)
 		{17, 17},  /* too many nodes */
 		{17, 2},   /* more than are here */
 		{17, 0},   /* fewer: bytes are left */
-		{18, 1},   /* reserved */
+		{18, 2},   /* no flag */
+		{19, 1},   /* reserved */
 		{28, 0xf}, /* a replica numbered 0 */
 		{36, 64},  /* leader */
 		{37, 2},   /* durability */
@@ -259,9 +260,31 @@ static int seed(void **state)
 	return 0;
 }
 
+static void a_describe_may_name_a_valid_log(void **state)
+{
+	static const struct wire_describe asks[] = {{.log = ""}, {.log = "orders"}, {.log = "@x"}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(asks) / sizeof(asks[0]); i++) {
+		uint8_t bytes[128];
+		struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+		struct wire_message message;
+		struct wire_describe got;
+		struct qr_reader rest;
+
+		wire_put_describe(&writer, &asks[i]);
+		rest = qr_reader_over(bytes, qr_writer_size(&writer));
+		assert_int_equal(wire_next(&rest, &message), QR_OK);
+		assert_int_equal(wire_get_describe(&message, &got), QR_OK);
+		assert_int_equal(wire_next_wanted(&rest, &got), i < 2 ? QR_OK : QR_MALFORMED);
+		assert_string_equal(got.log, i < 2 ? asks[i].log : "");
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_describe_may_name_a_valid_log),
 		cmocka_unit_test(describe_comes_back),
 		cmocka_unit_test(descriptions_come_back),
 		cmocka_unit_test(a_name_of_every_length_comes_back),

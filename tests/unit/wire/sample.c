@@ -832,7 +832,7 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 	case WIRE_DESCRIBE:
 	case WIRE_TAIL:
 	case WIRE_STATUS:
-		it.describe = (struct wire_describe){any(prng), any32(prng)};
+		it.describe = (struct wire_describe){any(prng), any32(prng), ""};
 		break;
 	}
 	put_anything(writer, type, any32(prng), &it);
