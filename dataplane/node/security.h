@@ -1,5 +1,5 @@
 /*
- * What a replication core is told about security, and what it tells of those whom it turned away.
+ * What a replication core is told about security, and what it reports for the audit log.
  */
 #ifndef DP_NODE_SECURITY_H
 #define DP_NODE_SECURITY_H
@@ -27,11 +27,23 @@ struct dp_security {
 	X(FORGED, "forged")   /* one that was forged, or sealed with a key that the node lacks */  \
 	X(EXPIRED, "expired") /* a ticket */                                                       \
 	X(REVOKED, "revoked")                                                                      \
+	X(LOST, "changes")  /* changes that found no room in the queue */                          \
 	X(APPEND, "append") /* a request that the ticket has no right for */                       \
 	X(READ, "read")                                                                            \
 	X(ADMIN, "admin")                                                                          \
 	X(MONITOR, "monitor")                                                                      \
-	X(DESCRIBE, "describe") /* from here on, the kinds have an `object` instead of a `group` */
+	X(DESCRIBE, "describe") /* from here on, the kinds have an `object` */                     \
+	X(TRIM, "trimLog")	/* from here on, destructive changes that were made */             \
+	X(CLOSE, "closeLog")                                                                       \
+	X(CONTINUE, "continueLog")                                                                 \
+	X(MEMBERS, "changeMembers")                                                                \
+	X(TAKE_FENCE, "takeFence")                                                                 \
+	X(LIFT_FENCE, "liftFence")                                                                 \
+	X(COMMIT, "commitTransaction")                                                             \
+	X(ABORT, "abortTransaction")                                                               \
+	X(DELETE_GROUP, "deleteConsumerGroup")                                                     \
+	X(RESET_GROUP, "resetConsumerGroup") /* backwards */                                       \
+	X(SET_GROUP, "setConsumerGroup")     /* forwards, by a client that is no member */
 
 enum dp_denial_kind {
 #define DP_DENIAL_ENUM(name, word) DP_DENIAL_##name,
@@ -39,7 +51,7 @@ enum dp_denial_kind {
 #undef DP_DENIAL_ENUM
 };
 
-/** For the audit. Denials that are alike and wait to be taken are one, with their count. */
+/** A denial or a destructive change. Those that are alike and wait are one, with their count. */
 struct dp_denial {
 	enum dp_denial_kind kind;
 	uint32_t count;
@@ -53,6 +65,11 @@ struct dp_denial {
 static inline bool dp_denial_has_object(enum dp_denial_kind kind)
 {
 	return kind >= DP_DENIAL_DESCRIBE;
+}
+
+static inline bool dp_denial_is_change(enum dp_denial_kind kind)
+{
+	return kind >= DP_DENIAL_TRIM;
 }
 
 struct dp_core;

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """A short case for each check of a right that otherwise only long tests reach, on one machine: Kafka's logins and sessions,
-quotas, trims, the allow-list of services, and the administration socket."""
+quotas, trims, fences, the names of logs, the audit of changes, the allow-list of services, and the administration socket."""
 
 import base64
 import concurrent.futures
@@ -14,10 +14,12 @@ import subprocess
 import sys
 import time
 
-from kafka.protocol.admin import DeleteTopicsRequest, ListGroupsRequest, SaslAuthenticateRequest, SaslHandShakeRequest
+from kafka.protocol.admin import DeleteGroupsRequest, DeleteTopicsRequest, ListGroupsRequest, SaslAuthenticateRequest, SaslHandShakeRequest
+from kafka.protocol.commit import OffsetCommitRequest
 from kafka.protocol.metadata import MetadataRequest
 
 import tap
+import audit
 import callers
 import kafka_security
 import quotas
@@ -164,13 +166,14 @@ def unusable_credentials(site):
 def command_of(site, name, *grants):
   """A new client with these grants, as a function that runs the CLI and returns its exit status and output."""
   site.role(name, *grants)
-  path = tickets.write(site.nodes, f"{name}.credentials", f"api = http://{site.daemons.address(1)}\nclient_id = {name}\nclient_secret = {site.client(name, name)}\n")
+  secret = site.client(name, name)
+  path = tickets.write(site.nodes, f"{name}.credentials", f"api = http://{site.daemons.address(1)}\nclient_id = {name}\nclient_secret = {secret}\n")
 
   def command(line, given=b""):
     done = site.nodes.quorate(*line.split(), input=given, check=False, env={**os.environ, "QUORATE_CREDENTIALS": path})
     return done.returncode, (done.stdout + done.stderr).decode()
 
-  command.credentials = path
+  command.credentials, command.secret = path, secret
   return command
 
 
@@ -184,7 +187,7 @@ def fences(site):
     status, said = command(line)
     check(status == 1 and "also trim or admin if the log has records" in said, f"{line}: {said}")
   equal(command("append fence.shared", b"order\n")[0], 0, "a later append")
-  site.nodes.quorate("append", "fence.shared", "--fence", input=b"")
+  equal(command_of(site, "owner", "logs:append,trim:fence.*")("append fence.shared --fence")[0], 0, "a fence with the right to trim")
   for log in ("fence.shared", "fence.new"):
     steps = ((f"append {log} --fence", b"entry\n"), (f"append {log} --lift-fence", b""), (f"elect {log} -- true", b""),
              (f"append {log} --lift-fence", b"order\n"), (f"append {log} --fence", b""))
@@ -206,6 +209,33 @@ def names_of_logs(site):
   with tickets.connected(site.nodes, credentials=command.credentials) as client:
     site.nodes.quorate("log", "create", "own.c")
     tickets.call(tickets.lib.quorate_append_wait, tickets.producer_of(client, "own.c"), b"one", ctypes.c_size_t(3), None)
+
+
+def audited_changes(site):
+  """The audit log names whoever trims, fences, or resets or deletes a group, at a node or through Kafka, but has no member's commit"""
+  nodes = site.nodes
+  nodes.quorate("log", "create", "ledger")
+  command = command_of(site, "app", "logs:append,read,trim:ledger", "consumer-groups:consume:*")
+  for line in ("append ledger --fence", "append ledger --lift-fence", "read ledger -g routine --count 2", "read ledger -g routine --count 2",
+               "read ledger -g billing --count 2", "consumer-group reset ledger billing --to-end --yes", "consumer-group reset ledger billing --to-start --yes",
+               "consumer-group delete ledger billing --yes"):
+    equal(command(line, b"entry\n" * 5)[0], 0, line)
+  with tickets.connected(nodes, credentials=command.credentials) as client:
+    tickets.call(tickets.lib.quorate_trim, client, b"ledger", 0, ctypes.c_uint64(1))
+  with log_in(site, *plain("app", command.secret)) as connection:
+    for offset in (5, 7, 3):
+      request = OffsetCommitRequest[2]("kafka", -1, "", -1, [("ledger", [(0, offset, "")])])
+      wait_for(lambda: connection.ask(request).topics == [("ledger", [(0, 0)])], 60, "a commit")
+    equal(connection.ask(DeleteGroupsRequest[0](["kafka"])).results, [("kafka", 0)], "DeleteGroups")
+  wanted = {(action, "ledger") for action in ("takeFence", "liftFence", "trimLog")}
+  wanted |= {(f"{verb}ConsumerGroup", f"ledger/{group}") for verb in ("set", "reset", "delete") for group in ("billing", "kafka")}
+
+  def changes():
+    return {(record["action"], record["object"]) for record in audit.records(site)
+            if record["subject"] == "client:app" and (record["object"] or "").startswith("ledger") and record["result"] == "ok"}
+
+  wait_for(lambda: changes() >= wanted, 60, "the audit records")
+  equal(changes(), wanted, "the audited changes")
 
 
 def group_numbers(site):
@@ -320,5 +350,6 @@ def administration_socket(site):
 if __name__ == "__main__":
   tap.run([wrong_credentials, kafka_security.strangers, kafka_security.each_request_needs_its_right, kafka_security.verbs_differ, kafka_security.aliases,
            kafka_security.own_logs, kafka_security.consumer_protocol, kafka_security.transactions, kafka_security.daemons_act_for_sessions, sessions_end,
-           other_logs_over_http, trimming, unusable_credentials, fences, names_of_logs, group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket],
+           other_logs_over_http, trimming, unusable_credentials, fences, names_of_logs, audited_changes,
+           group_numbers, native_quotas, http_and_kafka_quotas, parallel_http_quotas, allow_list, administration_socket],
           running)

@@ -67,7 +67,7 @@ def inputs(site):
   # These name nothing of a tenant.
   for value, names in (
       (0, "partition before_offset offset expect_offset from index wait since_ms Last-Event-ID commit_quorum"),
-      (1, "node old partitions replicas limit last weight failures passes invitation count before_ns at_ns kept_up_s nodes force"),
+      (1, "node old partitions replicas limit last weight failures passes invitation count changes before_ns at_ns kept_up_s nodes force"),
       (60000, "dead_after_ms pause_ms"),
       (60000, "uid life_s interval_ms window_ms ttl_ms timeout_ms remove_after_ms append_rate read_rate Quorate-Timeout-Ms Quorate-Idle-Timeout-Ms"),
       (1 << 30, "retention_bytes retention_age_ms compact_after_ms compact_every_ms tombstone_age_ms kafka_behind_ms kafka_ahead_ms local_bytes local_age_ms"),

@@ -16,7 +16,8 @@
 	X(TEXT, from, "The client's address", NULL)                                                \
 	X(TEXT, action, "", NULL)                                                                  \
 	X(TEXT, object, "", NULL)                                                                  \
-	X(WHOLE, count, "", NULL)
+	X(WHOLE, count, "How often it was refused", NULL)                                          \
+	X(WHOLE, changes, "How often it was a destructive change instead", NULL)
 static const struct ctl_resource denial = CTL_RESOURCE("GatewayDenial", DENIAL);
 
 struct report {

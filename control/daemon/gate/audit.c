@@ -89,15 +89,16 @@ void ctl_gate_audit_change(struct ctl_gate *gate, const char *subject, const cha
 
 void ctl_gate_audit_denial(struct ctl_gate *gate, qr_node node, const json_t *denial)
 {
-	struct ctl_audit_entry entry = entry_of(gate->daemon, ctl_json_word(denial, "subject"),
-						ctl_json_word(denial, "action"),
-						ctl_json_word(denial, "object"), "forbidden");
+	uint64_t changes = ctl_json_number(denial, "changes");
+	struct ctl_audit_entry entry = entry_of(
+		gate->daemon, ctl_json_word(denial, "subject"), ctl_json_word(denial, "action"),
+		ctl_json_word(denial, "object"), changes != 0 ? "ok" : "forbidden");
 
 	copy(entry.from, sizeof(entry.from), ctl_json_word(denial, "from"));
 	entry.node = node;
-	entry.count = ctl_json_number(denial, "count");
+	entry.count = changes != 0 ? changes : ctl_json_number(denial, "count");
 	if (entry.count != 0)
-		ctl_gate_note(gate, CTL_BACKLOG_KNOWN, &entry);
+		ctl_gate_note(gate, changes != 0 ? CTL_BACKLOG_DATA : CTL_BACKLOG_KNOWN, &entry);
 }
 
 /* CTL_REFUSALS: the answer is no refusal of the caller. */

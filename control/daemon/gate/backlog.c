@@ -17,6 +17,7 @@ static const struct {
 	bool holds_repeats;
 } limits[CTL_BACKLOG_LANES] = {
 	[CTL_BACKLOG_CHANGES] = {4096, 0, false},
+	[CTL_BACKLOG_DATA] = {1024, 5 * QR_SECOND, true},
 	[CTL_BACKLOG_GRANTED] = {256, 5 * QR_SECOND, false},
 	[CTL_BACKLOG_KNOWN] = {256, 5 * QR_SECOND, true},
 	[CTL_BACKLOG_STRANGERS] = {64, 60 * QR_SECOND, true},
@@ -56,7 +57,7 @@ static void count_overflow(struct ctl_backlog_queue *queue, enum ctl_backlog_lan
 	static const struct ctl_audit_entry folded = {.action = "others", .result = "folded"};
 
 	if (queue->overflow.count == 0) {
-		queue->overflow = lane == CTL_BACKLOG_CHANGES ? lost : folded;
+		queue->overflow = lane <= CTL_BACKLOG_DATA ? lost : folded;
 		queue->overflow.time_ms = entry->time_ms;
 		queue->overflow.node = entry->node;
 	}

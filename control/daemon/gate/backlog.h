@@ -1,8 +1,8 @@
 /*
- * What waits for the audit log. Changes go one by one and at once. All else can be repeated at will
- * by whoever causes it, so it is folded: entries that differ only in their time are one with a
- * count, a lane has few places, and it is written only so often. The first refusal of a kind is
- * written promptly; its repeats are held, and written together ten minutes later.
+ * What waits for the audit log. Changes through the API go one by one and at once. All else can be
+ * repeated at will by whoever causes it, so it is folded: entries that differ only in their time
+ * are one with a count, a lane has few places, and it is written only so often. The first refusal
+ * or change of a kind is written promptly; its repeats are written together ten minutes later.
  *
  * Pure but for memory; the caller brings the time and the lock.
  */
@@ -15,6 +15,7 @@
 
 enum ctl_backlog_lane {
 	CTL_BACKLOG_CHANGES,   /* 4096 places */
+	CTL_BACKLOG_DATA,      /* changes at nodes and gateways, which programs repeat: 1024 */
 	CTL_BACKLOG_GRANTED,   /* tickets, logins and their tokens: 256, each 5 seconds */
 	CTL_BACKLOG_KNOWN,     /* refusals of subjects: likewise */
 	CTL_BACKLOG_STRANGERS, /* other refusals: 64, each minute */

@@ -1,12 +1,12 @@
 /*
  * The thread between a gate and its node: it tells the policy whenever a record has changed it,
- * takes the node's denials to the audit, and looks at the key file.
+ * takes the node's denials and destructive changes to the audit, and looks at the key file.
  *
  * The node remembers its policy, and an earlier daemon may have told it more than this one has read
  * yet. So nothing is told before the control log has confirmed the state once: from then on the
  * state has all that anybody can have told. A control log that was lost begins with a lower mode,
- * so the node's mode is recorded there. A crash loses nothing but denials that were taken and
- * not written.
+ * so the node's mode is recorded there. A crash loses nothing but audit records that were
+ * taken and not written.
  */
 #include "control/daemon/gate/internal.h"
 #include "control/daemon/gate/life.h"
@@ -136,23 +136,30 @@ static void name_log(const struct envoy *envoy, qr_group group, struct ctl_audit
 
 static void note_denial(const struct envoy *envoy, qr_node node, const struct dp_denial *denial)
 {
-	const char *word = dp_lines_denial_word(denial->kind);
-	bool is_of_log = denial->kind == DP_DENIAL_APPEND || denial->kind == DP_DENIAL_READ ||
-			 denial->kind == DP_DENIAL_ADMIN;
-	bool is_of_right = denial->kind >= DP_DENIAL_APPEND;
+	const char *action = dp_lines_denial_word(denial->kind);
+	const char *result = "forbidden";
+	enum ctl_backlog_lane lane =
+		denial->subject[0] != '\0' ? CTL_BACKLOG_KNOWN : CTL_BACKLOG_STRANGERS;
 	struct ctl_audit_entry entry = {
 		.time_ms = denial->time_ms, .count = denial->count, .node = node};
 
+	if (dp_denial_is_change(denial->kind) || denial->kind == DP_DENIAL_LOST) {
+		result = denial->kind == DP_DENIAL_LOST ? "lost" : "ok";
+		lane = CTL_BACKLOG_DATA;
+	} else if (denial->kind < DP_DENIAL_APPEND) {
+		result = action;
+		action = "datagram";
+	}
 	(void)snprintf(entry.subject, sizeof(entry.subject), "%s", denial->subject);
-	(void)qr_ip_print(denial->ip, entry.from);
-	(void)snprintf(entry.action, sizeof(entry.action), "%s", is_of_right ? word : "datagram");
-	(void)snprintf(entry.result, sizeof(entry.result), "%s", is_of_right ? "forbidden" : word);
+	if (denial->kind != DP_DENIAL_LOST)
+		(void)qr_ip_print(denial->ip, entry.from);
+	(void)snprintf(entry.action, sizeof(entry.action), "%s", action);
+	(void)snprintf(entry.result, sizeof(entry.result), "%s", result);
 	(void)snprintf(entry.object, sizeof(entry.object), "%s", denial->object);
-	if (is_of_log)
+	if (denial->kind == DP_DENIAL_APPEND || denial->kind == DP_DENIAL_READ ||
+	    denial->kind == DP_DENIAL_ADMIN)
 		name_log(envoy, denial->group, &entry);
-	ctl_gate_note(envoy->gate,
-		      denial->subject[0] != '\0' ? CTL_BACKLOG_KNOWN : CTL_BACKLOG_STRANGERS,
-		      &entry);
+	ctl_gate_note(envoy->gate, lane, &entry);
 }
 
 static void take_denials(const struct envoy *envoy)

@@ -53,6 +53,10 @@ static enum kafka_step ask_deletion(struct kafka_query *query, const struct dp_q
 		return KAFKA_FINISHED;
 	position = kafka_position_use(&request->gateway->groups, deletion->group, question->group);
 	deletion->has_found = true;
+	if (position != NULL && position->offset >= 0) {
+		kafka_audit_change(request, KAFKA_AUDIT_DELETE_GROUP, question->group,
+				   deletion->group);
+	}
 	if (position != NULL &&
 	    kafka_position_defer(position, -1, &(struct qr_note){0}, ctl_clock_wall_ms()))
 		return kafka_position_is_durable(position) ? KAFKA_FINISHED : KAFKA_LATER;
@@ -125,6 +129,8 @@ static bool take(struct kafka_query *query, const struct dp_answer *answer)
 			*error = deletion->busy;
 	} else if (answer->cursor.cursor.name[0] != '\0') {
 		deletion->has_found = true;
+		kafka_audit_change(query->fanout->request, KAFKA_AUDIT_DELETE_GROUP,
+				   query->item->location.group, deletion->group);
 		query->cursor.op = WIRE_CURSOR_DELETE;
 		query->cursor.seen = answer->cursor.applied;
 		return false;

@@ -169,6 +169,24 @@ static enum kafka_step defer_commit(struct kafka_query *query, struct qr_span gr
 	return KAFKA_FINISHED;
 }
 
+/** Audit a write from outside the group that replaces a known offset. */
+static void audit_commit(const struct kafka_query *query, const struct kafka_position *position)
+{
+	const struct kafka_request *request = query->fanout->request;
+	const struct kafka_offset_commit_request *in = request->in;
+	const struct kafka_commit_partition *wanted = query->item->in;
+	enum kafka_audited change = KAFKA_AUDIT_DELETE_GROUP;
+
+	if (in->generation >= 0 || position == NULL || position->offset < 0 ||
+	    wanted->offset == position->offset)
+		return;
+	if (wanted->offset >= 0) {
+		change = wanted->offset < position->offset ? KAFKA_AUDIT_RESET_GROUP
+							   : KAFKA_AUDIT_SET_GROUP;
+	}
+	kafka_audit_change(request, change, query->item->location.group, in->group);
+}
+
 /* Each attempt checks the member again, so a slow commit does not overwrite its successor's. */
 static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_question *question)
 {
@@ -193,10 +211,14 @@ static enum kafka_step ask_commit(struct kafka_query *query, const struct dp_que
 	}
 	/* A partition may keep refusing a deferred offset, so a commit waits only briefly. */
 	if (is_offline(query) || (position != NULL && position->state == KAFKA_DEFERRED &&
-				  !kafka_request_may_wait(request, QR_SECOND)))
+				  !kafka_request_may_wait(request, QR_SECOND))) {
+		audit_commit(query, position);
 		return defer_commit(query, in->group);
+	}
 	if (kafka_commit_must_read(query))
 		return kafka_fanout_ask_cursor(query, question, in->group);
+	if (query->cursor.seen != 0) /* The first attempt replaces nothing. */
+		audit_commit(query, position);
 	if (!kafka_commit_prepare(query, in->group))
 		return result->error == KAFKA_OK ? KAFKA_LATER : KAFKA_FINISHED;
 	query->cursor.op = wanted->offset >= 0 ? WIRE_CURSOR_SET : WIRE_CURSOR_DELETE;

@@ -108,6 +108,8 @@ static bool take_verdict(struct kafka_query *query, const struct wire_step_reply
 
 	*search->error = is_aborted ? KAFKA_OK : KAFKA_INVALID_TXN_STATE;
 	if (is_aborted) {
+		kafka_audit_change(query->fanout->request, KAFKA_AUDIT_ABORT,
+				   search->partition.group, (struct qr_span){0});
 		ctl_complain("%s has aborted the transaction of producer %" PRId64,
 			     subject[0] != '\0' ? subject : "a client", search->found.id);
 	}

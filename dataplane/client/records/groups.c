@@ -414,6 +414,7 @@ static bool take_commit(struct query *query, const struct dp_answer *answer)
 		query->fanout->found[query->item] = qr_earlier(reply->cursor.offset, reply->end);
 		return true;
 	}
+	query->request.offset = query->fanout->offsets[query->item];
 	if (query->request.offset > reply->end) {
 		dp_handle_end(&query->fanout->handle,
 			      DP_REFUSE(QR_OUT_OF_RANGE,
@@ -424,6 +425,9 @@ static bool take_commit(struct query *query, const struct dp_answer *answer)
 	if (query->request.op == WIRE_CURSOR_SET && reply->cursor.name[0] != '\0' &&
 	    reply->cursor.offset == query->request.offset && reply->cursor.member == 0)
 		return true;
+	/* Drop a crashed member's claim first, or the audit sees only that member's commit. */
+	if (reply->cursor.member != 0 && query->request.offset > reply->cursor.offset)
+		query->request.offset = reply->cursor.offset;
 	query->request.op = WIRE_CURSOR_SET;
 	query->request.seen = reply->applied;
 	return false;

@@ -332,6 +332,24 @@ bool dp_cursors_delete(struct dp_core *core, struct dp_group *group, const char 
 	return false;
 }
 
+/** Audit a write that has replaced `old`, unless it is a member's commit or the library's work. */
+static void audit_write(struct dp_core *core, const struct dp_group *group,
+			const struct wire_cursor *request, const struct qr_cursor *old,
+			const struct dp_address *from)
+{
+	enum dp_denial_kind kind = DP_DENIAL_DELETE_GROUP;
+
+	if (request->op == WIRE_CURSOR_SET) {
+		bool is_of_member = request->member != 0 || old->member != 0;
+
+		if (old->name[0] == QR_NAME_OF_TRANSACTOR || request->offset == old->offset ||
+		    (is_of_member && request->offset > old->offset))
+			return;
+		kind = request->offset < old->offset ? DP_DENIAL_RESET_GROUP : DP_DENIAL_SET_GROUP;
+	}
+	dp_denials_note_change(core, kind, from, group->config.name, request->name);
+}
+
 void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 			const struct wire_cursor *request, struct dp_address from)
 {
@@ -362,8 +380,12 @@ void dp_cursors_request(struct dp_core *core, struct dp_group *group,
 		/* Gateways and daemons hold the key, and write for many subjects. */
 		uint64_t creator =
 			dp_callers_hold_key(core, &from) ? 0 : dp_callers_subject(core, &from);
+		const struct qr_cursor old = *dp_cursor_newest(cursors, slot);
+		qr_index before = group->partition->last;
 
 		status = compare_and_set(core, group, request, creator, &slot);
+		if (status == QR_OK && old.name[0] != '\0' && group->partition->last > before)
+			audit_write(core, group, request, &old, &from);
 	}
 	/* An undecided transaction of an earlier holder may still move the cursor. */
 	if (status == QR_OK && !lists &&

@@ -151,6 +151,14 @@ static enum qr_error append_open(struct dp_core *core, struct dp_group *group,
 	if (expire.session != 0)
 		put_change(core, group, &expire);
 	open.session = store_entry_index(group->log) << STORE_SESSION_NUMBER_BITS;
+	/* An election's next holder is routine. Only a client's own request has a FENCE message. */
+	if (open.fencing != STORE_FENCE_KEEP &&
+	    (request->fence.is_present || !group->partition->fence.is_held)) {
+		dp_denials_note_change(core,
+				       open.fencing == STORE_FENCE_TAKE ? DP_DENIAL_TAKE_FENCE
+									: DP_DENIAL_LIFT_FENCE,
+				       from, group->config.name, NULL);
+	}
 	put_change(core, group, &open);
 	dp_append_propose(core, group);
 	return QR_OK;

@@ -134,6 +134,23 @@ static bool is_of_stranger(const struct dp_transactions *table, struct dp_transa
 	       dp_transactions_outcome(table, &key) != own;
 }
 
+/** A transactor's own verdicts come as chunks. A client's step forces one, or settles a doubt. */
+static enum qr_error mark_audited(struct dp_core *core, struct dp_group *group,
+				  const struct dp_transaction *part, enum wire_step_op op,
+				  const struct dp_address *from)
+{
+	bool commits = op == WIRE_STEP_COMMIT || op == WIRE_STEP_FINISH;
+	bool was_undecided = part->marked == 0;
+	qr_index before = group->partition->last;
+	enum qr_error error = dp_steps_mark(core, group, part, op);
+
+	if (was_undecided && group->partition->last > before) {
+		dp_denials_note_change(core, commits ? DP_DENIAL_COMMIT : DP_DENIAL_ABORT, from,
+				       group->config.name, NULL);
+	}
+	return error;
+}
+
 static enum qr_error take_step(struct dp_core *core, struct dp_group *group, struct wire_step *step,
 			       const struct dp_address *from)
 {
@@ -162,7 +179,7 @@ static enum qr_error take_step(struct dp_core *core, struct dp_group *group, str
 	key = key_of(step);
 	part = dp_transactions_find(table, &key);
 	return part != NULL
-		       ? dp_steps_mark(core, group, part, step->op)
+		       ? mark_audited(core, group, part, step->op, from)
 		       : bar(group, key.transactor, (rights & (SEAL_APPEND | SEAL_ADMIN)) != 0);
 }
 

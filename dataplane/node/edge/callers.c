@@ -207,6 +207,14 @@ uint64_t dp_callers_subject(const struct dp_core *core, const struct dp_address 
 				  : 0;
 }
 
+const struct seal_ticket *dp_callers_ticket(const struct dp_core *core,
+					    const struct dp_address *from)
+{
+	return from->channel != 0
+		       ? &core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket
+		       : NULL;
+}
+
 /* ---- rights ---- */
 
 unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *from,
@@ -387,14 +395,10 @@ bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 bool dp_callers_permit_trim(struct dp_core *core, const struct dp_address *from,
 			    const struct dp_group_config *log)
 {
-	if (from->channel == 0 ||
-	    (seal_ticket_rights_with_acls(
-		     &core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket,
-		     log->name) &
-	     SEAL_ADMIN) != 0)
+	const struct seal_ticket *ticket = dp_callers_ticket(core, from);
+
+	if (ticket == NULL || (seal_ticket_rights_with_acls(ticket, log->name) & SEAL_ADMIN) != 0)
 		return true;
-	dp_denials_note(core, DP_DENIAL_ADMIN, from,
-			&core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket,
-			log->group);
+	dp_denials_note(core, DP_DENIAL_ADMIN, from, ticket, log->group);
 	return false;
 }

@@ -2,6 +2,9 @@
  * Counts every denied datagram or request, and queues a few denials for the audit log. Anybody can
  * cause a denial outside a channel, so those fill at most half of the queue, and a flood cannot
  * hide what an authenticated client tried. A crash loses the queue.
+ *
+ * Destructive changes take the same way, and have room that no denial can fill. They are keyed by
+ * the log's name, so a change of many partitions takes one entry.
  */
 #include "dataplane/node/lookup.h"
 
@@ -76,6 +79,38 @@ void dp_denials_note_hidden(struct dp_core *core, const struct dp_address *from,
 	memcpy(denial.object, log, strlen(log));
 	count_denial(&core->stats, denial.kind);
 	(void)enqueue(&core->edge.guard, &denial, DP_DENIALS_MAX);
+}
+
+/** Daemons and gateways audit for their own callers, and resolvers do only routine work. */
+static bool is_of_cluster(const struct seal_ticket *ticket)
+{
+	return ticket->issued == SEAL_OF_KEY &&
+	       memcmp(ticket->subject, "node:", strlen("node:")) == 0;
+}
+
+void dp_denials_note_change(struct dp_core *core, enum dp_denial_kind kind,
+			    const struct dp_address *from, const char *log,
+			    const char *consumer_group)
+{
+	struct dp_guard *guard = &core->edge.guard;
+	const struct seal_ticket *ticket = dp_callers_ticket(core, from);
+	struct dp_denial change = entry_of(core, kind, from, ticket);
+	bool may_be_routine = kind == DP_DENIAL_SET_GROUP;
+	size_t length = strlen(log);
+
+	QR_ASSERT(dp_denial_is_change(kind) && length <= QR_NAME_MAX);
+	if (guard->security.ring.count == 0 || (ticket != NULL && is_of_cluster(ticket)))
+		return;
+	memcpy(change.object, log, length);
+	if (consumer_group != NULL) {
+		QR_ASSERT(strlen(consumer_group) <= QR_NAME_MAX);
+		change.object[length] = '/';
+		memcpy(change.object + length + 1, consumer_group, strlen(consumer_group));
+	}
+	if (!enqueue(guard, &change, may_be_routine ? DP_CHANGES_MAX / 2 : DP_CHANGES_MAX)) {
+		change = entry_of(core, DP_DENIAL_LOST, &(struct dp_address){0}, NULL);
+		(void)enqueue(guard, &change, DP_CHANGES_MAX + 1);
+	}
 }
 
 bool dp_core_take_denial(struct dp_core *core, struct dp_denial *ret_denial)

@@ -13,6 +13,7 @@
 
 #define DP_CALLER_WAYS 8u /* the associativity of the channel cache */
 #define DP_DENIALS_MAX 16
+#define DP_CHANGES_MAX 64 /* they share their queue with the denials */
 #define DP_GREETINGS_MAX 64
 
 /** One direction of the sealed link with a peer. */
@@ -78,7 +79,7 @@ struct dp_guard {
 	uint32_t greeting_count;
 	struct dp_greeting greetings[DP_GREETINGS_MAX];
 	uint32_t denial_count;
-	struct dp_denial denials[DP_DENIALS_MAX];
+	struct dp_denial denials[DP_CHANGES_MAX + 1]; /* and one that counts the lost changes */
 };
 
 struct dp_peer;
@@ -129,6 +130,9 @@ QR_MUST_USE bool dp_callers_open(struct dp_core *core, const struct seal_header 
 struct dp_caller *dp_callers_find(struct dp_core *core, const struct dp_address *address);
 /** A hash of the client's identity, for the datagram being received; 0 if that is not sealed. */
 uint64_t dp_callers_subject(const struct dp_core *core, const struct dp_address *from);
+/** The ticket of the datagram being received; NULL if that is not sealed. */
+const struct seal_ticket *dp_callers_ticket(const struct dp_core *core,
+					    const struct dp_address *from);
 /** The client's rights to a log or a consumer group; all of them, if it talks in the open. */
 unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *from,
 			   const char *name);
@@ -151,6 +155,13 @@ void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struc
 /** The same for a client that has asked for a log that it may not see. */
 void dp_denials_note_hidden(struct dp_core *core, const struct dp_address *from,
 			    const struct seal_ticket *ticket, const char *log);
+/**
+ * Queue a destructive change that this leader has just made for a client.
+ * @param consumer_group  NULL if the change concerns the log itself.
+ */
+void dp_denials_note_change(struct dp_core *core, enum dp_denial_kind kind,
+			    const struct dp_address *from, const char *log,
+			    const char *consumer_group);
 
 /* ---- greetings.c: sending WELCOME and REFUSAL ---- */
 

@@ -127,10 +127,35 @@ static enum qr_error execute_request(struct dp_core *core, struct dp_group *grou
 	return QR_MALFORMED;
 }
 
+/** Execute a request, and audit the one copy of it that destroys something. */
+static enum qr_error execute_audited(struct dp_core *core, struct dp_group *group,
+				     const struct wire_members *request,
+				     const struct dp_address *from)
+{
+	qr_index before = group->partition->last;
+	enum qr_error status = execute_request(core, group, request);
+	const char *log = group->config.name;
+
+	/* A state machine's log takes only the trims that its snapshots allow. */
+	if (request->op == WIRE_MEMBERS_TRIM && group->partition->cutoff.index > before &&
+	    !dp_cursors_mark_machine(&group->partition->cursors)) {
+		dp_denials_note_change(core, DP_DENIAL_TRIM, from, log, NULL);
+	} else if (request->op == WIRE_MEMBERS_CLOSE && group->partition->close_index > before) {
+		dp_denials_note_change(core, DP_DENIAL_CLOSE, from, log, NULL);
+	} else if (request->op == WIRE_MEMBERS_CHANGE && status == QR_OK &&
+		   group->partition->last > before) {
+		dp_denials_note_change(core, DP_DENIAL_MEMBERS, from, log, NULL);
+	} else if (request->op == WIRE_MEMBERS_CONTINUE && request->voters != 0 &&
+		   status == QR_OK) {
+		dp_denials_note_change(core, DP_DENIAL_CONTINUE, from, log, NULL);
+	}
+	return status;
+}
+
 void dp_membership_request(struct dp_core *core, struct dp_group *group,
 			   const struct wire_members *request, struct dp_address from)
 {
-	enum qr_error status = execute_request(core, group, request);
+	enum qr_error status = execute_audited(core, group, request, &from);
 	struct dp_reply *reply = dp_reply_post(core, DP_REPLY_MEMBERS, group->config.group, from);
 
 	if (reply == NULL)

@@ -316,6 +316,28 @@ static void a_request_without_the_right_is_denied_and_audited(void **state)
 	assert_false(dp_core_take_denial(door.rig->core, &denial));
 }
 
+static void no_flood_of_denials_hides_a_change_from_the_audit(void **state)
+{
+	struct door_client client = enter(seal_ticket_for("ann", 1));
+	struct dp_core *core = door.rig->core;
+	struct dp_denial entry;
+	uint32_t changes = 0;
+
+	(void)state;
+	for (uint32_t n = 0; n < 2 * DP_CHANGES_MAX; n++)
+		dp_denials_note(core, DP_DENIAL_READ, &(struct dp_address){.channel = 1}, NULL, n);
+	for (uint32_t n = 0; n < DP_CHANGES_MAX; n++) {
+		const char group[] = {(char)('a' + n % 8), (char)('a' + n / 8), '\0'};
+
+		dp_denials_note_change(core, DP_DENIAL_DELETE_GROUP, &client.address, "log", group);
+	}
+	while (dp_core_take_denial(core, &entry))
+		changes += dp_denial_is_change(entry.kind);
+	assert_int_equal(changes, DP_CHANGES_MAX - DP_DENIALS_MAX);
+	assert_int_equal(entry.kind, DP_DENIAL_LOST);
+	assert_int_equal(entry.count, DP_DENIALS_MAX);
+}
+
 static struct door_datagram in_the_open(enum request request)
 {
 	struct door_datagram datagram;
@@ -605,6 +627,7 @@ int main(void)
 		cmocka_unit_test_setup(the_right_to_trim_covers_no_log_of_the_gateways, set_up),
 		cmocka_unit_test_setup(only_a_holder_of_the_key_lists_overdue_transactions, set_up),
 		cmocka_unit_test_setup(a_request_without_the_right_is_denied_and_audited, set_up),
+		cmocka_unit_test_setup(no_flood_of_denials_hides_a_change_from_the_audit, set_up),
 		cmocka_unit_test_setup(strangers_get_a_bare_header_and_hide_nobody_from_the_audit,
 				       set_up),
 		cmocka_unit_test_setup(a_policy_holds_for_the_first_datagram_after_its_publication,

@@ -8,6 +8,8 @@
 
 #include "consensus/wire/known.h"
 
+#include <stdio.h>
+
 /* One byte more than any pattern has, so that a cut name cannot equal a pattern. */
 struct name {
 	char text[WIRE_NAME_MAX + 2];
@@ -64,9 +66,38 @@ bool kafka_may(struct kafka_request *request, enum seal_right right, struct qr_s
 	if (kafka_session_has_ended(request->connection->sasl.session))
 		return false; /* the connection closes without a response */
 	request->gateway->figures.denials++;
-	kafka_sessions_deny(&request->gateway->loops->sessions, kafka_subject(request),
-			    request->connection->ip, verb_of(right), printable(name).text);
+	kafka_sessions_audit(&request->gateway->loops->sessions,
+			     &(struct kafka_audit_entry){kafka_subject(request),
+							 request->connection->ip, verb_of(right),
+							 printable(name).text, false,
+							 KAFKA_DENIALS_MAX});
 	return false;
+}
+
+void kafka_audit_change(const struct kafka_request *request, enum kafka_audited change,
+			qr_group partition, struct qr_span group)
+{
+	static const char *const actions[] = {
+		[KAFKA_AUDIT_SET_GROUP] = "setConsumerGroup",
+		[KAFKA_AUDIT_RESET_GROUP] = "resetConsumerGroup",
+		[KAFKA_AUDIT_DELETE_GROUP] = "deleteConsumerGroup",
+		[KAFKA_AUDIT_ABORT] = "abortTransaction",
+	};
+	const struct quorate_partition *found =
+		kafka_topics_find_group(&request->gateway->topics, partition);
+	/* Consumers that use assign() commit in this way too, and must not crowd out refusals. */
+	uint32_t limit =
+		change == KAFKA_AUDIT_SET_GROUP ? KAFKA_DENIALS_MAX / 2 : KAFKA_CHANGES_MAX;
+	char object[2 * sizeof(struct name)];
+
+	if (request->connection->sasl.session == NULL)
+		return;
+	(void)snprintf(object, sizeof(object), "%s%s%s", found != NULL ? found->log : "",
+		       group.size_bytes != 0 ? "/" : "", printable(group).text);
+	kafka_sessions_audit(&request->gateway->loops->sessions,
+			     &(struct kafka_audit_entry){kafka_subject(request),
+							 request->connection->ip, actions[change],
+							 object, true, limit});
 }
 
 /* ---- authorized operations ---- */

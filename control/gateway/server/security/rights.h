@@ -51,4 +51,15 @@ int32_t kafka_cluster_operations(const struct kafka_request *request);
 /** Such as "client:shop"; "" if there is none. It lasts as long as the request. */
 const char *kafka_subject(const struct kafka_request *request);
 
+enum kafka_audited {
+	KAFKA_AUDIT_SET_GROUP, /* forwards, by a client that is no member */
+	KAFKA_AUDIT_RESET_GROUP,
+	KAFKA_AUDIT_DELETE_GROUP,
+	KAFKA_AUDIT_ABORT,
+};
+
+/** Audit a destructive change of a partition. `group` is a consumer group's name, or empty. */
+void kafka_audit_change(const struct kafka_request *request, enum kafka_audited change,
+			qr_group partition, struct qr_span group);
+
 #endif

@@ -28,7 +28,7 @@
 #define REPORT_NS (5 * QR_SECOND)
 #define FIGURES_NS (2 * QR_SECOND) /* a daemon counts a gateway as up for five seconds */
 #define BATCH_MAX 128u
-#define BATCH_BYTES (24u << 10) /* with one more session and the denials, it fits a request */
+#define BATCH_BYTES (16u << 10) /* with one more session and the denials, it fits a request */
 
 struct kafka_report {
 	pthread_t thread;
@@ -140,33 +140,34 @@ static bool is_stale(const struct kafka_sessions *sessions, const struct kafka_s
 	return session->grants != NULL && session->position != sessions->position;
 }
 
-void kafka_sessions_deny(struct kafka_sessions *sessions, const char *subject, struct qr_ip from,
-			 const char *action, const char *object)
+void kafka_sessions_audit(struct kafka_sessions *sessions, const struct kafka_audit_entry *entry)
 {
+	const char *counter = entry->is_change ? "changes" : "count";
 	char address[INET6_ADDRSTRLEN];
 	json_t *denial;
 	size_t d;
 
-	(void)qr_ip_print(from, address);
+	(void)qr_ip_print(entry->from, address);
 	(void)pthread_mutex_lock(&lock);
 	if (sessions->denials == NULL)
 		sessions->denials = json_array();
 	json_array_foreach(sessions->denials, d, denial)
 	{
-		if (strcmp(ctl_json_word(denial, "object"), object) == 0 &&
-		    strcmp(ctl_json_word(denial, "subject"), subject) == 0 &&
-		    strcmp(ctl_json_word(denial, "action"), action) == 0 &&
-		    strcmp(ctl_json_word(denial, "from"), address) == 0) {
-			ctl_json_set(denial, "count",
-				     ctl_json_whole(ctl_json_number(denial, "count") + 1));
+		if (strcmp(ctl_json_word(denial, "object"), entry->object) == 0 &&
+		    strcmp(ctl_json_word(denial, "subject"), entry->subject) == 0 &&
+		    strcmp(ctl_json_word(denial, "action"), entry->action) == 0 &&
+		    strcmp(ctl_json_word(denial, "from"), address) == 0)
 			break;
-		}
 	}
-	if (d == json_array_size(sessions->denials) && d < KAFKA_DENIALS_MAX) {
+	if (d == json_array_size(sessions->denials) && d < entry->limit) {
 		ctl_json_append(sessions->denials,
-				json_pack("{s:s, s:s, s:s, s:s, s:i}", "subject", subject, "from",
-					  address, "action", action, "object", object, "count", 1));
+				json_pack("{s:s, s:s, s:s, s:s, s:i, s:i}", "subject",
+					  entry->subject, "from", address, "action", entry->action,
+					  "object", entry->object, "count", 0, "changes", 0));
 	}
+	denial = json_array_get(sessions->denials, d);
+	if (denial != NULL)
+		ctl_json_set(denial, counter, ctl_json_whole(ctl_json_number(denial, counter) + 1));
 	(void)pthread_mutex_unlock(&lock);
 }
 
@@ -317,7 +318,7 @@ static void take_failure(struct kafka_gateway *gateway, const struct kafka_repor
 	if (denials != NULL) { /* the older ones get their places back */
 		if (sessions->denials != NULL)
 			(void)json_array_extend(denials, sessions->denials);
-		while (json_array_remove(denials, KAFKA_DENIALS_MAX) == 0)
+		while (json_array_remove(denials, KAFKA_CHANGES_MAX) == 0)
 			continue;
 		json_decref(sessions->denials);
 		sessions->denials = json_incref(denials);

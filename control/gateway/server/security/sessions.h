@@ -14,6 +14,7 @@
 #include <sys/queue.h>
 
 #define KAFKA_DENIALS_MAX 32u /* different ones between two reports; the rest are only counted */
+#define KAFKA_CHANGES_MAX 48u /* destructive changes share that list, and may extend it */
 
 struct kafka_gateway;
 
@@ -56,9 +57,19 @@ static inline bool kafka_session_has_ended(const struct kafka_session *session)
 /** True if a grant gives the right to this name, or with NULL to any name. */
 bool kafka_session_allows(const struct kafka_session *session, enum seal_right right,
 			  const char *name, struct qr_span full_name);
-/** Note a refusal for the audit log. */
-void kafka_sessions_deny(struct kafka_sessions *sessions, const char *subject, struct qr_ip from,
-			 const char *action, const char *object);
+
+/** A refusal, or a destructive change that no daemon has seen. */
+struct kafka_audit_entry {
+	const char *subject;
+	struct qr_ip from;
+	const char *action;
+	const char *object;
+	bool is_change;
+	uint32_t limit; /* it is dropped if so many other entries wait */
+};
+
+/** Queue an entry for the next report, which takes it to the audit log. */
+void kafka_sessions_audit(struct kafka_sessions *sessions, const struct kafka_audit_entry *entry);
 /** Take the answer to a report, and start the next when it is due. Only the first loop. */
 void kafka_sessions_turn(struct kafka_gateway *gateway);
 /** After gateway->is_stopped is set. */
