@@ -89,7 +89,7 @@ def strangers(on):
 def login(on):
     """quorate login goes through the provider, and the groups of the person decide"""
     on.provider.add_user("ada", "staff auditors")
-    on.nodes.quorate("issuer", "alter", "corp", "--client-id", "cli", "--scope", SCOPE, "--claim", "groups",
+    on.nodes.quorate("issuer", "alter", "corp", "--client-id", "cli", "--scope", SCOPE, "--claim", "scp",
                      "--map", "staff=writer", "--map", "ops=operator")
     with subprocess.Popen(person(on, "login", "--port", str(on.provider.spare_port), "--timeout", f"{PATIENCE_S}s"),
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={**os.environ, "BROWSER": ""}) as command:
@@ -138,7 +138,7 @@ def mapping_removed(on):
     """Without its mapping, the same login may append no more"""
     on.nodes.quorate("issuer", "alter", "corp", "--map", "ops=operator")
     appended = as_person(on, "append", "demo", given="too late\n")
-    tap.check(appended.returncode == 1 and "no right to append" in appended.stderr, appended.stderr)
+    tap.check(appended.returncode == 1 and "no right to use 'demo'" in appended.stderr, appended.stderr)
     tap.equal(on.nodes.end(), 1, "records")
 
 

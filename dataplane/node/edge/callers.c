@@ -207,6 +207,14 @@ uint64_t dp_callers_subject(const struct dp_core *core, const struct dp_address 
 				  : 0;
 }
 
+const struct seal_ticket *dp_callers_ticket(const struct dp_core *core,
+					    const struct dp_address *from)
+{
+	return from->channel != 0
+		       ? &core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket
+		       : NULL;
+}
+
 /* ---- rights ---- */
 
 unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *from,
@@ -216,6 +224,13 @@ unsigned dp_callers_rights(const struct dp_core *core, const struct dp_address *
 		return SEAL_ALL_RIGHTS;
 	return seal_ticket_rights(
 		&core->edge.guard.channels[from->channel & POSITION_MASK].guest.ticket, name);
+}
+
+/* The names of the cluster's own logs are no secret. */
+bool dp_callers_may_see(const struct seal_ticket *ticket, const char *log)
+{
+	return ticket->monitors || log[0] == '_' ||
+	       (seal_ticket_rights_with_acls(ticket, log) & ~(unsigned)SEAL_GROUP) != 0;
 }
 
 bool dp_callers_hold_key(const struct dp_core *core, const struct dp_address *from)
@@ -374,5 +389,16 @@ bool dp_callers_permit(struct dp_core *core, const struct dp_address *from,
 	    (log != NULL && seal_acl_may_cover(log) && is_permitted_by_acl(ticket, request, log)))
 		return true;
 	dp_denials_note(core, denial, from, ticket, log != NULL ? request->group : 0);
+	return false;
+}
+
+bool dp_callers_permit_trim(struct dp_core *core, const struct dp_address *from,
+			    const struct dp_group_config *log)
+{
+	const struct seal_ticket *ticket = dp_callers_ticket(core, from);
+
+	if (ticket == NULL || (seal_ticket_rights_with_acls(ticket, log->name) & SEAL_ADMIN) != 0)
+		return true;
+	dp_denials_note(core, DP_DENIAL_ADMIN, from, ticket, log->group);
 	return false;
 }

@@ -2,6 +2,9 @@
  * Counts every denied datagram or request, and queues a few denials for the audit log. Anybody can
  * cause a denial outside a channel, so those fill at most half of the queue, and a flood cannot
  * hide what an authenticated client tried. A crash loses the queue.
+ *
+ * Destructive changes take the same way, and have room that no denial can fill. They are keyed by
+ * the log's name, so a change of many partitions takes one entry.
  */
 #include "dataplane/node/lookup.h"
 
@@ -21,32 +24,93 @@ static void count_denial(struct dp_stats *stats, enum dp_denial_kind kind)
 static bool is_alike(const struct dp_denial *a, const struct dp_denial *b)
 {
 	return a->kind == b->kind && a->group == b->group && qr_ip_is_same(a->ip, b->ip) &&
-	       memcmp(a->subject, b->subject, sizeof(a->subject)) == 0;
+	       memcmp(a->subject, b->subject, sizeof(a->subject)) == 0 &&
+	       strcmp(a->object, b->object) == 0;
 }
 
-void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struct dp_address *from,
-		     const struct seal_ticket *ticket, qr_group group)
+/** Merge it with an entry that is alike, or add it if fewer than `limit` wait. False: neither. */
+static bool enqueue(struct dp_guard *guard, const struct dp_denial *denial, uint32_t limit)
 {
-	struct dp_guard *guard = &core->edge.guard;
+	QR_ASSERT(limit <= sizeof(guard->denials) / sizeof(guard->denials[0]));
+	for (uint32_t d = 0; d < guard->denial_count; d++) {
+		if (is_alike(&guard->denials[d], denial)) {
+			guard->denials[d].count += guard->denials[d].count != UINT32_MAX;
+			return true;
+		}
+	}
+	if (guard->denial_count >= limit)
+		return false;
+	guard->denials[guard->denial_count++] = *denial;
+	return true;
+}
+
+static struct dp_denial entry_of(const struct dp_core *core, enum dp_denial_kind kind,
+				 const struct dp_address *from, const struct seal_ticket *ticket)
+{
 	struct dp_denial denial = {
 		.kind = kind,
 		.count = 1,
 		.time_ms = dp_core_wall_clock(core) / 1000000u,
 		.ip = from->ip,
-		.group = group,
 	};
 
-	count_denial(&core->stats, kind);
 	if (ticket != NULL)
 		memcpy(denial.subject, ticket->subject, sizeof(denial.subject));
-	for (uint32_t d = 0; d < guard->denial_count; d++) {
-		if (is_alike(&guard->denials[d], &denial)) {
-			guard->denials[d].count += guard->denials[d].count != UINT32_MAX;
-			return;
-		}
+	return denial;
+}
+
+void dp_denials_note(struct dp_core *core, enum dp_denial_kind kind, const struct dp_address *from,
+		     const struct seal_ticket *ticket, qr_group group)
+{
+	struct dp_denial denial = entry_of(core, kind, from, ticket);
+
+	denial.group = group;
+	count_denial(&core->stats, kind);
+	(void)enqueue(&core->edge.guard, &denial,
+		      from->channel != 0 ? DP_DENIALS_MAX : DP_DENIALS_MAX / 2);
+}
+
+void dp_denials_note_hidden(struct dp_core *core, const struct dp_address *from,
+			    const struct seal_ticket *ticket, const char *log)
+{
+	struct dp_denial denial = entry_of(core, DP_DENIAL_DESCRIBE, from, ticket);
+
+	QR_ASSERT(strlen(log) <= QR_NAME_MAX);
+	memcpy(denial.object, log, strlen(log));
+	count_denial(&core->stats, denial.kind);
+	(void)enqueue(&core->edge.guard, &denial, DP_DENIALS_MAX);
+}
+
+/** Daemons and gateways audit for their own callers, and resolvers do only routine work. */
+static bool is_of_cluster(const struct seal_ticket *ticket)
+{
+	return ticket->issued == SEAL_OF_KEY &&
+	       memcmp(ticket->subject, "node:", strlen("node:")) == 0;
+}
+
+void dp_denials_note_change(struct dp_core *core, enum dp_denial_kind kind,
+			    const struct dp_address *from, const char *log,
+			    const char *consumer_group)
+{
+	struct dp_guard *guard = &core->edge.guard;
+	const struct seal_ticket *ticket = dp_callers_ticket(core, from);
+	struct dp_denial change = entry_of(core, kind, from, ticket);
+	bool may_be_routine = kind == DP_DENIAL_SET_GROUP;
+	size_t length = strlen(log);
+
+	QR_ASSERT(dp_denial_is_change(kind) && length <= QR_NAME_MAX);
+	if (guard->security.ring.count == 0 || (ticket != NULL && is_of_cluster(ticket)))
+		return;
+	memcpy(change.object, log, length);
+	if (consumer_group != NULL) {
+		QR_ASSERT(strlen(consumer_group) <= QR_NAME_MAX);
+		change.object[length] = '/';
+		memcpy(change.object + length + 1, consumer_group, strlen(consumer_group));
 	}
-	if (guard->denial_count < (from->channel != 0 ? DP_DENIALS_MAX : DP_DENIALS_MAX / 2))
-		guard->denials[guard->denial_count++] = denial;
+	if (!enqueue(guard, &change, may_be_routine ? DP_CHANGES_MAX / 2 : DP_CHANGES_MAX)) {
+		change = entry_of(core, DP_DENIAL_LOST, &(struct dp_address){0}, NULL);
+		(void)enqueue(guard, &change, DP_CHANGES_MAX + 1);
+	}
 }
 
 bool dp_core_take_denial(struct dp_core *core, struct dp_denial *ret_denial)
