@@ -76,6 +76,7 @@ qr_node_sources = files(
   'lookup.c',
   'notices.c',
   'receive.c',
+  'repair/begin_again.c',
   'repair/damage.c',
   'repair/digest.c',
   'repair/fetch.c',
