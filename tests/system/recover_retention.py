@@ -42,7 +42,7 @@ def test_raised_retention():
     nodes.quorate("log", "create", "orders", "--nodes", "2")
     unlimited, _ = back_up(nodes, daemons, 1, "unlimited")
     start(nodes, daemons)
-    nodes.quorate("log", "alter", "orders", "--retention-bytes", "300K", "--yes")
+    nodes.quorate("log", "alter", "orders", "--retention-bytes", "300K")
     early, early_left = back_up(nodes, daemons, 1, "early")
     start(nodes, daemons)
     nodes.quorate("log", "alter", "orders", "--retention-bytes", "1G")
