@@ -28,7 +28,7 @@ sys.path.insert(0, f"{CLIENT}/python")
 import quorate  # noqa: E402
 
 MACHINES = ("guarded", "stray", "used", "foreign", "copied", "large", "store", "book", "counter", "kept", "typed", "closed")
-LOGS = ("demo", "trades", "wide:partitions=3,record_max=2M", "narrow:partitions=3,record_max=4K",
+LOGS = ("demo", "trades", "sink", "wide:partitions=3,record_max=2M", "narrow:partitions=3,record_max=4K",
         *(f"{name}:partitions=3" for name in MACHINES))
 WARNINGS = logging.handlers.BufferingHandler(1000)
 logging.getLogger("quorate").addHandler(WARNINGS)
@@ -209,7 +209,7 @@ def guarded_outputs(nodes):
 def clean_exits(nodes):
   """an instance that closes while it moves the outputs' group leaves no transaction undecided"""
   with connect(nodes) as client:
-    for command in (">trades", *"x" * 20):
+    for command in (">sink", *"x" * 20):
       with client.machine("closed", Tally()) as machine:
         machine.submit(command).result(60)
         wait_for(lambda: machine.is_elected, 60, "the election")
