@@ -120,7 +120,7 @@ def uninterrupted(nodes):
 
 def event_loop(nodes):
   """An event loop never sleeps in the library, with a local node's ticket, the key, or a control daemon's ticket"""
-  nodes.quorate("role", "create", "loop", "--append", "demo", "--read", "demo")
+  nodes.quorate("role", "create", "loop", "--append", "demo", "--read", "demo", "--append", "none", "--read", "none")  # Other names are denied.
   secret = json.loads(nodes.quorate("client", "create", "loop", "--role", "loop", "-o", "json").stdout)["secret"]
   for partition, settings in enumerate([(), ("key_file", nodes.key_file), ("client_id", "loop", "client_secret", secret)], 1):
     equal(run_program(nodes, "event_loop", "demo", partition, *settings),
