@@ -38,6 +38,7 @@ qr_node_sources = files(
   'cluster/paths.c',
   'cluster/peers.c',
   'cluster/revision.c',
+  'cluster/revocations.c',
   'create.c',
   'edge/admit.c',
   'edge/callers.c',

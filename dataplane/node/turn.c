@@ -220,6 +220,7 @@ unsigned dp_core_poll(struct dp_core *core, const struct dp_turn *turn, struct d
 	dp_pack_pump(core);
 	dp_digest_pump(core);
 	dp_clock_pump(core);
+	dp_revocations_turn(core);
 	dp_layout_pump(core);
 	core->edge.is_saturated = core->edge.tx_used == max;
 	core->polled_ns = turn->now_ns;

@@ -217,6 +217,7 @@ cluster_tests = {
   'recover_tickets': {'timeout': 300, 'needs': [quorate_controld_exe]},
   'recover_retention': {'timeout': 900, 'needs': [quorate_controld_exe]},
   'recover_return': {'timeout': 300, 'needs': [quorate_controld_exe]},
+  'revocations': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'read_memory': {'timeout': 600, 'tools': ['kafka'], 'needs': [records_driver_exe, quorate_kafka_exe, quorate_controld_exe, quorate_log_exe]},
   'records': {'timeout': 300, 'needs': [records_driver_exe, keyed_exe, quorate_controld_exe]},
   'released': {'timeout': 180, 'needs': [quorate_controld_exe]},
@@ -298,6 +299,7 @@ gate_tests = [
   'kafka_exactly_once', 'kafka_fetches', 'kafka_groups', 'kafka_offsets', 'kafka_records', 'kafka_transactions', 'lost', 'members', 'metrics', 'own_tls',
   'partition', 'pause', 'recover', 'recover_control', 'recover_layout', 'recover_return', 'recover_tickets', 'restart', 'retention', 'reuse_guards', 'rights', 'rotten_tail', 'sandbox', 'tenants',
   'transaction_faults', 'transaction_resolver', 'log_restore', 'full_disks', 'sections', 'revisions', 'founders', 'older_copies', 'recover_retention',
+  'revocations',
 ]
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.

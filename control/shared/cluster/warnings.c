@@ -295,8 +295,8 @@ static void warn_of_daemons(const struct ctl_cluster *cluster, struct ctl_findin
 	if (has_daemons && silent != 0) {
 		ctl_findings_add(findings,
 				 "DAEMON DOWN: no control daemon reports to node %s, so nothing "
-				 "compacts its partitions or tells it of revoked tickets; start "
-				 "quorate-controld there",
+				 "compacts its partitions, and any revocation makes all its "
+				 "clients renew their tickets; start quorate-controld there",
 				 ctl_units_nodes(silent).text);
 	}
 }

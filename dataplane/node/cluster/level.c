@@ -1,6 +1,7 @@
 /*
  * Each node adopts the highest level that any peer has, so the level reaches nodes that join, lose
- * their disks, or miss the confirmation. Only core 0 talks to peers.
+ * their disks, or miss the confirmation. Only core 0 takes part. The other cores send LEVEL only
+ * for the report that it carries (revocations.c).
  *
  * A peer that is older than the previous release, or than the confirmed level, is *outdated*. It
  * would break rules that it does not know. So from its first heartbeat or vote on, the groups
@@ -92,12 +93,14 @@ static bool takes_part(const struct dp_core *core)
 
 void dp_level_tell(struct dp_core *core, const struct dp_peer *peer)
 {
+	struct wire_revocations revocations = dp_revocations_report(core);
+	bool has_news = takes_part(core) || revocations.is_present;
 	struct qr_writer writer;
-	struct dp_tx *tx = takes_part(core) ? dp_send_begin_peer(core, peer, &writer) : NULL;
+	struct dp_tx *tx = has_news ? dp_send_begin_peer(core, peer, &writer) : NULL;
 
 	if (tx == NULL)
 		return;
-	wire_put_level(&writer, &core->published->level);
+	wire_put_peer_level(&writer, &core->published->level, revocations);
 	dp_send_finish(core, tx, &writer);
 }
 
@@ -117,10 +120,13 @@ bool dp_level_receive(struct dp_core *core, const struct dp_peer *peer,
 		      const struct qr_reader *messages)
 {
 	struct qr_reader reader = *messages;
+	struct wire_revocations revocations;
 	struct wire_level told;
 
-	if (wire_next_level(&reader, &told) != QR_OK || told.newest == WIRE_LEVEL_UNKNOWN)
+	if (wire_next_peer_level(&reader, &told, &revocations) != QR_OK ||
+	    told.newest == WIRE_LEVEL_UNKNOWN)
 		return false;
+	dp_revocations_hear(core, peer, revocations);
 	if (!takes_part(core))
 		return true;
 	if (told.confirmed == WIRE_LEVEL_UNKNOWN)

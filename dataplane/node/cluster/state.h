@@ -10,6 +10,7 @@
 #include "dataplane/node/cluster/level.h"
 #include "dataplane/node/cluster/paths.h"
 #include "dataplane/node/cluster/revision.h"
+#include "dataplane/node/cluster/revocations.h"
 
 struct dp_cluster {
 	uint64_t wall_ns; /* wall clock at wall_at_ns */
@@ -17,6 +18,7 @@ struct dp_cluster {
 	struct dp_clock clock;
 	struct dp_history history;
 	struct dp_levels levels;
+	struct dp_revocations revocations;
 	struct dp_layout_exchange layout;
 	qr_nodes newer_peers; /* revision.c; another thread takes them */
 	struct dp_contact contact;

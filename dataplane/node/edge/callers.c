@@ -32,6 +32,15 @@ static bool has_expired(const struct dp_core *core, const struct seal_ticket *ti
 	return dp_clock_time(core) / QR_MS >= ticket->expires_ms;
 }
 
+/** The checks whose result can change without a new version of the policy. */
+static enum seal_refusal check_age(const struct dp_core *core, const struct seal_ticket *ticket)
+{
+	if (has_expired(core, ticket))
+		return SEAL_REFUSED_EXPIRED;
+	return ticket->issued < core->cluster.revocations.floor ? SEAL_REFUSED_REVOKED
+								: SEAL_REFUSED_NOT;
+}
+
 /** Why the channel has ended, or SEAL_REFUSED_NOT. A channel that has ended stays ended. */
 static enum seal_refusal refusal_of(const struct dp_core *core, struct dp_caller *channel)
 {
@@ -41,8 +50,8 @@ static enum seal_refusal refusal_of(const struct dp_core *core, struct dp_caller
 		channel->checked_version = security->version;
 		channel->refusal = check_ticket(security, &channel->guest);
 	}
-	if (channel->refusal == SEAL_REFUSED_NOT && has_expired(core, &channel->guest.ticket))
-		channel->refusal = SEAL_REFUSED_EXPIRED;
+	if (channel->refusal == SEAL_REFUSED_NOT)
+		channel->refusal = check_age(core, &channel->guest.ticket);
 	return channel->refusal;
 }
 
@@ -137,9 +146,9 @@ void dp_callers_hello(struct dp_core *core, const struct seal_header *header,
 		deny(core, header, from, NULL, SEAL_REFUSED_KEY);
 		return;
 	}
-	refusal = has_expired(core, &guest.ticket)
-			  ? SEAL_REFUSED_EXPIRED
-			  : check_ticket(&core->edge.guard.security, &guest);
+	refusal = check_age(core, &guest.ticket);
+	if (refusal == SEAL_REFUSED_NOT)
+		refusal = check_ticket(&core->edge.guard.security, &guest);
 	if (refusal == SEAL_REFUSED_NOT) {
 		dp_greetings_welcome(core, find_or_create_channel(core, &guest, from));
 	} else {

@@ -7,6 +7,7 @@
 
 #include "consensus/wire/known.h"
 #include "consensus/wire/members.h"
+#include "consensus/wire/revocations.h"
 #include "consensus/wire/wait.h"
 
 #define GROUP 1
@@ -382,6 +383,100 @@ static void a_policy_holds_for_the_first_datagram_after_its_publication(void **s
 	assert_int_equal(describe(&ann), SEAL_REFUSED_REVOKED);
 }
 
+static void peer_reports(struct wire_revocations revocations)
+{
+	uint8_t bytes[32];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+	struct door_datagram datagram;
+
+	wire_put_peer_level(&writer, &(struct wire_level){.newest = WIRE_LEVEL_NEWEST},
+			    revocations);
+	datagram = door_seal_link(&door, (struct qr_span){bytes, qr_writer_size(&writer)});
+	(void)door_knock(&door, &datagram, peer);
+}
+
+static void pass_seconds(unsigned seconds)
+{
+	for (unsigned s = 0; s < seconds; s++) {
+		door.rig->now_ns += QR_SECOND;
+		(void)door_turn(&door);
+	}
+}
+
+static void a_revocation_that_only_a_peer_knows_voids_all_earlier_tickets(void **state)
+{
+	struct door_client ann = enter(seal_ticket_for("ann", 5));
+	struct door_client later = enter(seal_ticket_for("ann", 6));
+	struct door_client holder = enter(seal_ticket_of_key("bob"));
+
+	(void)state;
+	assert_false(dp_revocations_report(door.rig->core).is_present); /* it has no daemon */
+	peer_reports((struct wire_revocations){true, 6});
+	assert_int_equal(describe(&ann), SEAL_REFUSED_REVOKED);
+	assert_int_equal(describe(&later), SEAL_REFUSED_NOT);
+	assert_int_equal(describe(&holder), SEAL_REFUSED_NOT);
+	assert_int_equal(dp_revocations_report(door.rig->core).end, 0);
+
+	pass_seconds(31);
+	peer_reports((struct wire_revocations){0}); /* its daemon has stopped too */
+	assert_int_equal(door_enter(&door, &ann), SEAL_REFUSED_REVOKED);
+}
+
+static void a_nodes_own_daemon_spares_the_other_clients(void **state)
+{
+	struct door_client bob = enter(seal_ticket_for("bob", 5));
+
+	(void)state;
+	door.rig->published.level.daemon = WIRE_LEVEL_NEWEST;
+	peer_reports((struct wire_revocations){true, 6});
+	pass_seconds(1);
+	seal_policy_revoke(&door.security.policy, "ann", 5);
+	door_publish(&door);
+	pass_seconds(3);
+	assert_int_equal(describe(&bob), SEAL_REFUSED_NOT);
+
+	peer_reports((struct wire_revocations){true, 7}); /* and the daemon hangs */
+	pass_seconds(2);
+	assert_int_equal(describe(&bob), SEAL_REFUSED_REVOKED);
+}
+
+static void a_report_from_an_earlier_control_log_does_not_last(void **state)
+{
+	const struct dp_peer other = {.config.node = 9};
+	struct door_client ann = enter(seal_ticket_for("ann", 5));
+
+	(void)state;
+	peer_reports((struct wire_revocations){true, 1000});
+	peer_reports((struct wire_revocations){true, 0});
+	assert_int_equal(door_enter(&door, &ann), SEAL_REFUSED_NOT);
+
+	dp_revocations_hear(door.rig->core, &other, (struct wire_revocations){true, 1000});
+	pass_seconds(29);
+	peer_reports((struct wire_revocations){true, 0});
+	assert_int_equal(door_enter(&door, &ann), SEAL_REFUSED_REVOKED);
+	pass_seconds(1);
+	peer_reports((struct wire_revocations){true, 0});
+	assert_int_equal(door_enter(&door, &ann), SEAL_REFUSED_NOT);
+}
+
+static void every_core_reports_while_the_daemon_runs(void **state)
+{
+	struct dp_core *core = door.rig->core;
+	uint8_t bytes[RIG_TX_BYTES];
+	struct dp_tx tx = {.data = bytes, .capacity_bytes = sizeof(bytes)};
+
+	(void)state;
+	core->config.core = 1;
+	core->edge.tx = &tx;
+	core->edge.tx_used = 0;
+	core->edge.tx_max = 1;
+	dp_level_tell(core, &core->peers[0]);
+	assert_int_equal(tx.size_bytes, 0);
+	door.rig->published.level.daemon = WIRE_LEVEL_NEWEST;
+	dp_level_tell(core, &core->peers[0]);
+	assert_int_equal(tx.size_bytes, WIRE_HEADER_BYTES + WIRE_LEVEL_BYTES + sizeof(uint64_t));
+}
+
 static void a_channel_ends_with_its_ticket(void **state)
 {
 	struct door_client ann = enter(seal_ticket_for("ann", 5));
@@ -632,6 +727,11 @@ int main(void)
 				       set_up),
 		cmocka_unit_test_setup(a_policy_holds_for_the_first_datagram_after_its_publication,
 				       set_up),
+		cmocka_unit_test_setup(
+			a_revocation_that_only_a_peer_knows_voids_all_earlier_tickets, set_up),
+		cmocka_unit_test_setup(a_nodes_own_daemon_spares_the_other_clients, set_up),
+		cmocka_unit_test_setup(a_report_from_an_earlier_control_log_does_not_last, set_up),
+		cmocka_unit_test_setup(every_core_reports_while_the_daemon_runs, set_up),
 		cmocka_unit_test_setup(a_channel_ends_with_its_ticket, set_up),
 		cmocka_unit_test_setup(what_waits_for_a_client_does_not_leave_after_its_revocation,
 				       set_up),
