@@ -70,6 +70,30 @@ def a_step_a_call():
         verify(nodes, [stream])
 
 
+def an_outdated_file_is_not_spread():
+    """A machine that has missed a step of a rotation is told to fetch the file, and never to hand out its own"""
+    with two_files(security="required") as (nodes, operator, other):
+        def rotate():
+            return operator.run("cluster", "key", "--rotate", "--timeout", "2", status=3)
+
+        for step in (1, 2, 3):
+            before = nodes.keys()
+            check("has an older key file: copy" in rotate(), f"the advice after step {step}")
+            after = nodes.keys()
+            nodes.write_keys(*after, path=other)
+            wait_for(lambda: all(has_file(operator)), PATIENCE_S, "all have the file")
+            nodes.write_keys(*before)
+            said = rotate()
+            check("is outdated" in said and "its place there" not in said and ("ends the rotation" in said) == (step == 3), said)
+            equal(nodes.keys(), before, "the outdated file")
+            nodes.write_keys(*after)
+            wait_for(lambda: all(has_file(operator)), PATIENCE_S, "all have the file again")
+        nodes.write_keys(new_key(), path=other)
+        wait_for(lambda: not all(has_file(operator)), PATIENCE_S, "node 3 has an unrelated key")
+        said = rotate()
+        check("either file may be" in said and "its place there" not in said, said)
+
+
 def a_first_configuration():
     """config init writes a configuration that is sound and secured, and replaces none"""
     with tap.small_cluster() as nodes:
@@ -102,4 +126,4 @@ def a_password_is_not_shown():
 if __name__ == "__main__":
     for variable in ("QUORATE_API", "QUORATE_CONFIG", "QUORATE_CONTEXT", "QUORATE_CREDENTIALS"):
         os.environ.pop(variable, None)
-    tap.run([it_is_made_once, a_step_a_call, a_first_configuration, a_password_is_not_shown])
+    tap.run([it_is_made_once, a_step_a_call, an_outdated_file_is_not_spread, a_first_configuration, a_password_is_not_shown])

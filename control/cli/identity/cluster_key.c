@@ -38,9 +38,10 @@ struct own_arguments {
 static const char doc[] =
 	"Create the cluster's key file if there is none, and show which keys the nodes have. With "
 	"--rotate, replace the key while the cluster runs.\v"
-	"You copy the file to each machine that has not joined by an invitation. A rotation has "
+	"Copy a new file to each machine that has not joined by an invitation. A rotation has "
 	"three steps. Where the nodes share the file, one call takes them all. Otherwise each call "
-	"takes one, says where to copy the file, and exits with 3.\n\n"
+	"takes one, and exits with 3: then copy the file to all other machines, however they "
+	"joined.\n\n"
 	"Examples:\n"
 	"  quorate cluster key\n"
 	"  quorate cluster key --rotate";
@@ -74,20 +75,96 @@ static bool lacks_file(const struct keys *keys, const struct ctl_member *member)
 		ctl_cluster_uses(keys->options->cluster, member->endpoint.node));
 }
 
-static void tell_lack(const struct keys *keys, const struct ctl_member *member)
+static bool is_newer(uint32_t id, uint32_t than)
+{
+	return (uint32_t)(id - than) < UINT32_C(1) << 31;
+}
+
+/* The stages that a key passes in the files of two rotations, in their order. */
+enum stage {
+	STAGE_UNKNOWN,
+	STAGE_ADDED,
+	STAGE_PUT_FIRST,
+	STAGE_ALONE,
+	STAGE_HAS_SUCCESSOR,
+	STAGE_RETIRING
+};
+
+/* The stage of key `id` in a file of `count` keys, which begins with `first`. */
+static enum stage stage_of(uint32_t id, uint32_t count, uint32_t first, uint32_t sum)
+{
+	uint32_t second = sum - first;
+
+	if (count == 1 && id == first)
+		return STAGE_ALONE;
+	if (count == 2 && id == first)
+		return is_newer(second, first) ? STAGE_HAS_SUCCESSOR : STAGE_PUT_FIRST;
+	if (count == 2 && id == second)
+		return is_newer(second, first) ? STAGE_ADDED : STAGE_RETIRING;
+	return STAGE_UNKNOWN;
+}
+
+/* Positive if the node's file is newer than ours, negative if it is older, and otherwise 0. */
+static int compare_file(const struct keys *keys, const struct ctl_member *member)
+{
+	const struct wire_health *health = &member->health;
+	uint32_t id = keys->ring.keys[0].id;
+	enum stage ours = stage_of(id, keys->ring.count, id, seal_keyring_sum(&keys->ring));
+	enum stage theirs = stage_of(id, health->key_count, health->key, health->key_sum);
+
+	if (!member->has_health || ours == STAGE_UNKNOWN || theirs == STAGE_UNKNOWN)
+		return 0;
+	return (int)theirs - (int)ours;
+}
+
+/* The node with the newest file. Returns NULL if none is known to be newer than ours. */
+static const struct ctl_member *find_newest(const struct keys *keys)
+{
+	const struct ctl_cluster *cluster = keys->options->cluster;
+	const struct ctl_member *newest = NULL;
+	int lead = 0;
+
+	for (uint32_t i = 0; i < cluster->member_count; i++) {
+		if (compare_file(keys, &cluster->members[i]) > lead) {
+			newest = &cluster->members[i];
+			lead = compare_file(keys, newest);
+		}
+	}
+	return newest;
+}
+
+static void tell_outdated(const struct keys *keys, const struct ctl_member *newest)
+{
+	ctl_complain("%s is outdated: replace it with the key file of node %u at %s, for the "
+		     "node's user and with mode 0600",
+		     keys->config->security_key, newest->endpoint.node,
+		     ctl_units_address(newest->endpoint.ip, newest->endpoint.port).text);
+}
+
+/* Copying in the wrong direction would bring a retired key back. */
+static void tell_lack(const struct keys *keys, const struct ctl_member *member,
+		      enum qr_error refusal)
 {
 	const char *path = keys->config->security_key;
 	struct ctl_address_text address =
 		ctl_units_address(member->endpoint.ip, member->endpoint.port);
+	bool has_none =
+		member->has_health ? member->health.key_count == 0 : refusal == QR_NOT_FOUND;
 
-	if (ctl_cluster_present(member) == 0 && member->cores[0].strange == QR_OK) {
-		ctl_complain("node %u at %s does not answer: start it, with a copy of %s",
-			     member->endpoint.node, address.text, path);
+	if (ctl_cluster_present(member) == 0 && refusal == QR_OK) {
+		ctl_complain("node %u at %s does not answer: start it, with a copy of the newest "
+			     "key file",
+			     member->endpoint.node, address.text);
+	} else if (has_none || compare_file(keys, member) < 0) {
+		ctl_complain("node %u at %s has %s: copy %s to its place there, for the node's "
+			     "user and with mode 0600",
+			     member->endpoint.node, address.text,
+			     has_none ? "no key" : "an older key file", path);
 	} else {
-		ctl_complain(
-			"node %u at %s has other keys or none: copy %s to its place there, for "
-			"the node's user and with mode 0600",
-			member->endpoint.node, address.text, path);
+		ctl_complain("node %u at %s has other keys than %s, and either file may be the "
+			     "outdated one: give all machines the file of the one where 'quorate "
+			     "cluster key' last changed it",
+			     member->endpoint.node, address.text, path);
 	}
 }
 
@@ -96,15 +173,22 @@ static enum ctl_exit await_nodes(const struct keys *keys)
 {
 	struct ctl_options *options = keys->options;
 	const struct ctl_cluster *cluster;
+	enum qr_error refusals[QR_NODE_MAX + 1] = {QR_OK}; /* Not every look sees a refusal. */
 	qr_ns began = ctl_clock_now();
 	uint32_t lacking;
 	qr_ns patience;
 
 	do {
 		enum ctl_exit result = ctl_options_look(options);
+		const struct ctl_member *newest;
 
 		if (result != CTL_EXIT_OK)
 			return result;
+		newest = find_newest(keys);
+		if (newest != NULL) {
+			tell_outdated(keys, newest);
+			return CTL_EXIT_UNHEALTHY;
+		}
 		cluster = options->cluster;
 		patience = ctl_options_timeout(options, PATIENCE);
 		lacking = 0;
@@ -114,14 +198,18 @@ static enum ctl_exit await_nodes(const struct keys *keys)
 			if (!lacks_file(keys, member))
 				continue;
 			lacking++;
+			if (member->cores[0].strange != QR_OK)
+				refusals[member->endpoint.node] = member->cores[0].strange;
 			if (!qr_ip_is_loopback(member->endpoint.ip) || member->cores[0].refused)
 				patience = 2 * NOTICE;
 		}
 	} while (lacking != 0 && ctl_clock_now() - began < patience &&
 		 !ctl_interrupt_wait_until(ctl_clock_now() + LOOK_AGAIN));
 	for (uint32_t i = 0; i < cluster->member_count; i++) {
-		if (lacks_file(keys, &cluster->members[i]))
-			tell_lack(keys, &cluster->members[i]);
+		const struct ctl_member *member = &cluster->members[i];
+
+		if (lacks_file(keys, member))
+			tell_lack(keys, member, refusals[member->endpoint.node]);
 	}
 	return lacking == 0 ? CTL_EXIT_OK : CTL_EXIT_UNHEALTHY;
 }
@@ -267,11 +355,6 @@ void ctl_cluster_key_warn(const struct ctl_options *options)
 
 /* ---- rotation ---- */
 
-static bool is_newer(const struct seal_key *key, const struct seal_key *than)
-{
-	return (uint32_t)(key->id - than->id) < UINT32_C(1) << 31;
-}
-
 static bool needs_old_key(const struct keys *keys, const json_t *security)
 {
 	const json_t *id;
@@ -342,10 +425,10 @@ static enum ctl_exit take_step(struct keys *keys)
 			ring->count = 1;
 			if (dp_keys_add(ring) != QR_OK)
 				return CTL_EXIT_FAILED; /* not with a ring that was read */
-		} while (!is_newer(&ring->keys[1], &ring->keys[0]));
+		} while (!is_newer(ring->keys[1].id, ring->keys[0].id));
 		return store(keys, NULL, "was added (step 1 of 3)", ring->keys[1].id);
 	}
-	if (is_newer(&ring->keys[1], &ring->keys[0])) {
+	if (is_newer(ring->keys[1].id, ring->keys[0].id)) {
 		ring->keys[2] = ring->keys[0];
 		ring->keys[0] = ring->keys[1];
 		ring->keys[1] = ring->keys[2];
@@ -375,6 +458,7 @@ static enum ctl_exit conclude(const struct keys *keys, enum ctl_exit result)
 
 static enum ctl_exit rotate(struct keys *keys)
 {
+	const struct ctl_member *newest;
 	enum ctl_exit result;
 
 	if (keys->ring.count > 2) {
@@ -395,7 +479,10 @@ static enum ctl_exit rotate(struct keys *keys)
 		if (keys->ring.count == 1)
 			return conclude(keys, result);
 	}
-	ctl_complain("then run the same command again");
+	newest = result == CTL_EXIT_UNHEALTHY ? find_newest(keys) : NULL;
+	ctl_complain("%s", newest != NULL && newest->health.key_count == 1
+				   ? "that file ends the rotation: --rotate would begin another"
+				   : "then run the same command again");
 	return result;
 }
 
