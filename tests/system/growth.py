@@ -247,6 +247,39 @@ def a_code_works_once(site):
   equal(set(map(tuple, site.voters().values())), {(1,)}, "the voters: a single replica does not move")
 
 
+def a_removed_node_does_not_pass_for_joined(_):
+  """The files of a removed node are refused before the code is used, and an interrupted join is told how to continue"""
+  with tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, security="required", addresses={1: address(6)}) as nodes, Daemons(nodes) as daemons:
+    def invite():
+      return nodes.quorate("node", "invite").stdout.decode().split()[1:]
+
+    def join(words, data, status, expected, *options):
+      done = nodes.quorate(*words, "--host", f"{address(5)}:{nodes.ports}", "--data", data, "--no-rebalance", *options, check=False)
+      check(done.returncode == status and expected in (done.stdout + done.stderr).decode(), f"{expected}: {done}")
+
+    nodes.start()
+    daemons.start()
+    daemons.wait_ready()
+    words, data = invite(), Path(nodes.data(2))
+    join([*words[:-1], "0" * 40], data, 1, "mistyped")
+    interrupted = shutil.copytree(data, nodes.data(3))
+    join(words, data, 0, "is node 2")
+    join(words, interrupted, 1, "with the same options", "--rack", "c")
+    join(words, interrupted, 0, "is node 2")
+    join(invite(), nodes.data(4), 0, "is node 2")  # after a lost disk
+    words = invite()
+    join(words, data, 0, "joined already")
+    nodes.quorate("node", "drain", "2", "--yes")
+    nodes.quorate("node", "remove", "2")
+    join(words, data, 1, "has no such node")
+    nodes.write_keys("5a" * 32, path=str(data / "cluster.key"))
+    join(words, data, 1, "does not accept this machine's key")
+    join(words, nodes.data(1), 1, "holds the data of an earlier node")
+    join(words[:-2], nodes.data(1), 1, "holds the data of an earlier node")
+    shutil.rmtree(data)
+    join(words, data, 0, "is node 3")
+
+
 def a_third_node_raises_all_logs(site):
   """With a third machine, every log gets three replicas unless its creator chose fewer, and the leaders are spread"""
   site.nodes.quorate("log", "create", "pair")
@@ -311,4 +344,5 @@ def a_drain_keeps_the_racks(site):
 if __name__ == "__main__":
   lab.enter_network()
   tap.run([mistakes_change_nothing, only_loopback_is_open_unasked, an_exposed_node_keeps_its_clients, bad_codes_are_refused, no_join_during_a_rotation,
-           a_code_works_once, a_third_node_raises_all_logs, a_new_node_gets_its_share, a_broken_rebalance_is_repaired, a_drain_keeps_the_racks], make_site)
+           a_code_works_once, a_removed_node_does_not_pass_for_joined, a_third_node_raises_all_logs,
+           a_new_node_gets_its_share, a_broken_rebalance_is_repaired, a_drain_keeps_the_racks], make_site)

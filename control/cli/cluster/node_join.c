@@ -1,8 +1,8 @@
 /*
  * `quorate node join`: a new machine becomes a node of a running cluster. It asks a control daemon
  * for a number and for the configuration, and writes that into its data directory with a section of
- * its own. The same command again finds the file, and asks nobody; it writes other addresses into
- * that section, and the node's control daemon tells the cluster.
+ * its own. The same command again finds the file, and needs no daemon; it writes other addresses
+ * into that section, and the node's control daemon tells the cluster.
  *
  * With the code of an invitation it also receives the cluster's key. On a packaged machine, both
  * files then go to /etc/quorate, and the units start.
@@ -45,6 +45,7 @@
 #define JOIN_SECRET "join.secret"
 #define JOIN_KEY "join.key"
 #define JOIN_PORT "join.port" /* a symbolic link, whose text is the port */
+#define IDENTITY "node"	      /* a file in the directory of every node that has run */
 #define CODE_HINT "a code has %d hexadecimal digits: copy it from 'quorate node invite'"
 #define SEED_HINT "check the address, that its machine runs, and that firewalls pass the TCP port"
 
@@ -157,6 +158,17 @@ static bool choose_host(struct joining *joining, const json_t *nodes)
 	return joining->host != NULL;
 }
 
+/* A node does not start on the data of another. */
+static bool has_no_data(const struct joining *joining)
+{
+	if (faccessat(joining->directory, IDENTITY, F_OK, 0) != 0)
+		return true;
+	ctl_complain("%s holds the data of an earlier node: give another --data, or stop that "
+		     "node, and move its directory and the one that ends in -control away",
+		     joining->arguments->own->data);
+	return false;
+}
+
 /* ---- asking ---- */
 
 static json_t *addresses_of(const struct joining *joining)
@@ -200,7 +212,7 @@ static enum ctl_exit identify(struct joining *joining)
 	if (result == CTL_EXIT_OK)
 		joining->node = node_at(nodes, joining->host);
 	if (result == CTL_EXIT_OK && joining->node == 0)
-		result = take_number(joining);
+		result = has_no_data(joining) ? take_number(joining) : CTL_EXIT_FAILED;
 	json_decref(answer);
 	return result;
 }
@@ -317,7 +329,7 @@ static bool can_take_key(const struct joining *joining)
 	} else if (access(directory, W_OK) != 0) {
 		ctl_complain("%s cannot be written: %s", directory, strerrordesc_np(errno));
 	} else {
-		return true;
+		return has_no_data(joining);
 	}
 	return false;
 }
@@ -424,6 +436,77 @@ static enum ctl_exit redeem(struct joining *joining)
 	return result;
 }
 
+static bool lists_node(const json_t *answer, qr_node node)
+{
+	const json_t *nodes = json_object_get(answer, "nodes");
+
+	for (size_t i = 0; i < json_array_size(nodes); i++) {
+		if (ctl_json_number(json_array_get(nodes, i), "node") == node)
+			return true;
+	}
+	return false;
+}
+
+/* Ask without the key: TLS under the authority of a wrong key fails as if the seed were down. */
+static bool is_seed_up(struct ctl_options *options)
+{
+	json_t *offer;
+	bool is_up;
+
+	options->is_anonymous = true;
+	offer = ctl_api_peek(options, 0, "/v1/login");
+	is_up = offer != NULL;
+	json_decref(offer);
+	ctl_api_close(options->daemons);
+	options->daemons = NULL;
+	options->is_anonymous = false;
+	return is_up;
+}
+
+/* Returns why the seed does not count the file's node as a member, or NULL. */
+static const char *find_objection(const struct joining *joining)
+{
+	struct ctl_options *options = joining->arguments->options;
+	json_t *known = ctl_api_peek(options, 0, "/v1/nodes");
+	json_t *fresh = NULL;
+	const char *objection = NULL;
+
+	if (known == NULL) {
+		objection = "does not accept this machine's key";
+	} else if (!lists_node(known, joining->node)) {
+		fresh = ctl_api_peek(options, 0, "/v1/nodes?fresh=1"); /* The daemon may lag. */
+		if (fresh != NULL && !lists_node(fresh, joining->node))
+			objection = "has no such node";
+	}
+	json_decref(fresh);
+	json_decref(known);
+	return objection;
+}
+
+/*
+ * A code beside the file of an earlier join: either that join is repeated, or its node was removed.
+ * A repeated join must also work while the seed is down, and before the key is in its place.
+ */
+static bool can_repeat(const struct joining *joining)
+{
+	bool can_ask = faccessat(joining->directory, JOIN_KEY, F_OK, 0) != 0 &&
+		       is_seed_up(joining->arguments->options);
+	const char *objection = can_ask ? find_objection(joining) : NULL;
+
+	if (objection == NULL) {
+		ctl_complain(
+			"%s says that this machine has joined already, so the code is not used",
+			joining->file);
+		return true;
+	}
+	ctl_complain("%s says that this machine is node %u, but the cluster %s", joining->file,
+		     joining->node, objection);
+	ctl_complain("if that node was removed, stop it, move that file, %s, the node's data "
+		     "and its daemon's directory away, and repeat the command with the same code",
+		     joining->key_file);
+	return false;
+}
+
 /* ---- all of it ---- */
 
 /* The seed is where clients find a node, or where its control daemon listens. To free. */
@@ -506,12 +589,9 @@ static enum ctl_exit join(struct joining *joining)
 	} else if (joining->node == 0) {
 		result = arguments->own->code != NULL ? redeem(joining) : fetch(joining);
 	} else {
-		if (arguments->own->code != NULL) {
-			ctl_complain("%s says that this machine has joined already, so the code is "
-				     "not used",
-				     joining->file);
-		}
-		result = update_file(joining, text, false);
+		result = arguments->own->code == NULL || can_repeat(joining)
+				 ? update_file(joining, text, false)
+				 : CTL_EXIT_FAILED;
 	}
 	free(text);
 	if (result != CTL_EXIT_OK)

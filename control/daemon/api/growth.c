@@ -156,6 +156,18 @@ static bool is_holder(const struct ctl_http_call *call, qr_node node,
 	return holds;
 }
 
+/* The state stores the words of its refusal, so they cannot change there. */
+static void explain_used(struct ctl_http_answer *answer)
+{
+	if (strcmp(ctl_http_problem_code(answer), "invitation-used") == 0) {
+		ctl_http_problem(answer, 409, "invitation-used",
+				 "if an interrupted join of this machine used it, repeat that "
+				 "command with the same options; otherwise run 'quorate node "
+				 "invite' on a machine of the cluster for a new one",
+				 "this code has been used");
+	}
+}
+
 static void admit(const struct ctl_http_call *call, const struct seal_keyring *ring,
 		  const struct ctl_invitation *invitation, const struct ctl_address *host)
 {
@@ -164,8 +176,10 @@ static void admit(const struct ctl_http_call *call, const struct seal_keyring *r
 	qr_node node;
 
 	(void)json_object_del(args, "proof");
-	if (!ctl_api_enter_node(call, "node.admit", args, &result))
+	if (!ctl_api_enter_node(call, "node.admit", args, &result)) {
+		explain_used(call->answer);
 		return;
+	}
 	node = (qr_node)ctl_json_number(result.values, "node");
 	/* A repeated Idempotency-Key gets the first outcome, which only its sender may use. */
 	if (strcmp(ctl_json_word(result.values, "public_key"),
