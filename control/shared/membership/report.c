@@ -68,10 +68,7 @@ static char *limits_text(const struct ctl_member_majority *majority)
 static char *majority_text(const struct ctl_member_majority *majority)
 {
 	qr_nodes away = majority->voters & ~majority->up;
-	char *limits = majority->spare < 0 ? ctl_member_report_say(majority->up,
-								   ": there is none, since %u "
-								   "[answers|answer]",
-								   qr_nodes_count(majority->up))
+	char *limits = majority->spare < 0 ? ctl_heap_print(": there is none, since too few answer")
 					   : limits_text(majority);
 	char *answering = ctl_member_report_say(
 		away, " (%s [does|do] not answer, and [counts|count] as failed)",
