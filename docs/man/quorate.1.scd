@@ -510,7 +510,7 @@ Many commands have these options:
 	- *--certificate*, *--role*, *--scram*: as for *user create*
 
 *client alter* _NAME_ [*--dry-run*]
-	Change a client's roles or redirects, or give it a new secret.
+	Change a client's roles or redirects, or give it a new secret. \--write replaces only a file of the same client, and keeps its format.
 	- *--new-secret*: Generate a new secret, and end the client's tokens
 	- *--certificate*, *--role*, *--scram*: as for *user create*
 	- *--format*, *--redirect*, *--write*: as for *client create*

@@ -139,6 +139,22 @@ def kafka_properties(site):
   equal([(site.folder / f"{name}.properties").stat().st_mode & 0o777 for name in ("app", "java")], [0o600] * 2, "the modes")
 
 
+def new_secrets_keep_the_format(site):
+  """A new secret goes into the client's own file in that file's format, and replaces no other certificate"""
+  for name in ("app", "java"):
+    file = site.folder / f"{name}.properties"
+    old = file.read_text().splitlines()
+    site.here(f"client alter {name} --new-secret --write {file.name}")
+    new = file.read_text().splitlines()
+    check(new[:-1] == old[:-1] and new[-1] != old[-1], f"more or less than the secret has changed in {file.name}")
+  (site.folder / "server.pem").write_text("another certificate\n")
+  site.here("client alter app --new-secret --write server --format librdkafka", check=False)
+  equal((site.folder / "server.pem").read_text(), "another certificate\n", "the other file")
+  site.there("kcat -F app.properties -L -m 30")
+  site.here("client alter shop --new-secret --write shop")
+  site.there("quorate --credentials shop whoami")
+
+
 def rotations_lock_nobody_out(site):
   """Clients with an earlier authority outlast rotations and a restart, and a machine that joins can serve them"""
   authorities = [site.here("cluster ca")]
@@ -187,4 +203,4 @@ def settings_take_precedence(site):
 if __name__ == "__main__":
   dev.isolate()
   tap.run([the_authority_follows_from_the_key, credentials_need_no_option, secrets_need_tls, silent_connections_hold_up_nobody, the_key_suffices,
-           kafka_properties, rotations_lock_nobody_out, an_edited_key_file, settings_take_precedence], make)
+           kafka_properties, new_secrets_keep_the_format, rotations_lock_nobody_out, an_edited_key_file, settings_take_precedence], make)

@@ -49,6 +49,12 @@ bool ctl_credentials_read(const char *path, struct dp_credentials *ret_credentia
 	return false;
 }
 
+bool ctl_credentials_read_text(const char *path, struct dp_text_file *ret_file)
+{
+	return dp_text_read(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK),
+			    DP_CREDENTIALS_FILE_MAX, ret_file) == QR_OK;
+}
+
 char *ctl_credentials_subject(const char *cluster)
 {
 	struct dp_credentials credentials = {0};

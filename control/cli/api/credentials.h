@@ -6,12 +6,15 @@
 #define CTL_CLI_CREDENTIALS_H
 
 #include "dataplane/client/internal/credentials.h"
+#include "dataplane/host/text.h"
 
 /** The file of --credentials or QUORATE_CREDENTIALS; NULL: none is named. */
 const char *ctl_credentials_named(void);
 
 /** Read it as it is. False: why not has been told. Either way it is for dp_credentials_fini. */
 bool ctl_credentials_read(const char *path, struct dp_credentials *ret_credentials);
+/** Read a small text file of any mode. Prints nothing. If true, it needs dp_text_fini. */
+bool ctl_credentials_read_text(const char *path, struct dp_text_file *ret_file);
 /** Put the file's token into `newer`, refreshed if that is due. Fails if there is no secret. */
 enum qr_error ctl_credentials_renew(const char *path, struct dp_credentials *newer,
 				    struct dp_reason *ret_reason);

@@ -16,6 +16,13 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#define CA_LOCATION "ssl.ca.location=%s\n"
+#define LIBRDKAFKA_USER "sasl.username=client:%s\n"
+#define JAVA_USER                                                                                  \
+	"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "       \
+	"username=\"client:%s\""
 
 void ctl_kafka_read_format(void *field, char *text, struct argp_state *state)
 {
@@ -105,9 +112,59 @@ char *ctl_kafka_properties_text(const struct ctl_kafka_properties *properties, c
 			     line);
 		free(line);
 	} else {
-		ctl_heap_add(&text, "ssl.ca.location=%s\n", ca_file);
+		ctl_heap_add(&text, CA_LOCATION, ca_file);
 	}
 	return text;
+}
+
+/* Frees `start`. */
+static bool has_line(const char *text, char *start)
+{
+	const char *at = strstr(text, start);
+
+	while (at != NULL && at != text && at[-1] != '\n')
+		at = strstr(at + 1, start);
+	free(start);
+	return at != NULL;
+}
+
+enum ctl_kafka_format ctl_kafka_properties_format(const char *text, const char *client)
+{
+	if (has_line(text, ctl_heap_print(LIBRDKAFKA_USER, client)))
+		return CTL_KAFKA_LIBRDKAFKA;
+	return has_line(text, ctl_heap_print(JAVA_USER, client)) ? CTL_KAFKA_JAVA : CTL_KAFKA_NONE;
+}
+
+static const char *name_of(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return slash != NULL ? slash + 1 : path;
+}
+
+static bool needs_pem(const struct ctl_kafka_properties *properties)
+{
+	return properties->format == CTL_KAFKA_LIBRDKAFKA && properties->authority[0] != '\0';
+}
+
+bool ctl_kafka_properties_can_write(const struct ctl_kafka_properties *properties, const char *path)
+{
+	char *ca_path = ctl_heap_print("%s.pem", path);
+	bool can = !needs_pem(properties) || access(ca_path, F_OK) != 0;
+	struct dp_text_file file;
+
+	if (!can && ctl_credentials_read_text(ca_path, &file)) {
+		can = strcmp(file.text, properties->authority) == 0;
+		dp_text_fini(&file);
+	}
+	if (!can && ctl_credentials_read_text(path, &file)) {
+		can = has_line(file.text, ctl_heap_print(CA_LOCATION, name_of(ca_path)));
+		dp_text_fini(&file);
+	}
+	if (!can)
+		ctl_complain("%s already exists: remove it, or name another file", ca_path);
+	free(ca_path);
+	return can;
 }
 
 static bool conclude_file(struct dp_file *file, const char *path, bool is_written)
@@ -123,25 +180,20 @@ static bool conclude_file(struct dp_file *file, const char *path, bool is_writte
 static bool put_login(int fd, enum ctl_kafka_format format, const char *client, const char *secret)
 {
 	if (format != CTL_KAFKA_JAVA) {
-		return dprintf(fd, "sasl.username=client:%s\nsasl.password=%s\n", client, secret) >
-		       0;
+		return dprintf(fd, LIBRDKAFKA_USER "sasl.password=%s\n", client, secret) > 0;
 	}
-	return dprintf(fd,
-		       "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule "
-		       "required username=\"client:%s\" password=\"%s\";\n",
-		       client, secret) > 0;
+	return dprintf(fd, JAVA_USER " password=\"%s\";\n", client, secret) > 0;
 }
 
 bool ctl_kafka_properties_write(const struct ctl_kafka_properties *properties, const char *path,
 				const char *client, const char *secret)
 {
 	char *ca_path = ctl_heap_print("%s.pem", path);
-	const char *slash = strrchr(ca_path, '/');
-	char *text = ctl_kafka_properties_text(properties, slash != NULL ? slash + 1 : ca_path);
+	char *text = ctl_kafka_properties_text(properties, name_of(ca_path));
 	bool is_written = true;
 	struct dp_file file;
 
-	if (properties->format == CTL_KAFKA_LIBRDKAFKA && properties->authority[0] != '\0') {
+	if (needs_pem(properties)) {
 		is_written =
 			conclude_file(&file, ca_path,
 				      dp_file_begin(&file, ca_path, 0644) &&

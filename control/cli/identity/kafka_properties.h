@@ -21,6 +21,11 @@ ctl_usage_reader ctl_kafka_read_format;
 /** Find the gateways and the authority. Prints any failure. */
 enum ctl_exit ctl_kafka_properties_find(struct ctl_options *options,
 					struct ctl_kafka_properties *properties);
+/** The format of properties that log in as this client; CTL_KAFKA_NONE for any other text. */
+enum ctl_kafka_format ctl_kafka_properties_format(const char *text, const char *client);
+/** False, after a message, if writing would replace a FILE.pem that does not belong to FILE. */
+bool ctl_kafka_properties_can_write(const struct ctl_kafka_properties *properties,
+				    const char *path);
 /** All but the login, to free(). @param ca_file  where librdkafka will find the authority. */
 char *ctl_kafka_properties_text(const struct ctl_kafka_properties *properties, const char *ca_file);
 /** Write the file with a client's login, and for librdkafka also FILE.pem. Prints any failure. */

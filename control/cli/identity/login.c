@@ -308,6 +308,18 @@ static char *ask_client(const struct ctl_arguments *arguments, struct dp_credent
 
 /* ---- either ---- */
 
+/* A login replaces the file of --credentials, and a logout deletes it. It might be a key. */
+static bool may_change_named_file(void)
+{
+	const char *path = ctl_credentials_named();
+	struct dp_credentials credentials = {0};
+	bool may =
+		path == NULL || access(path, F_OK) != 0 || ctl_credentials_read(path, &credentials);
+
+	dp_credentials_fini(&credentials);
+	return may;
+}
+
 /* Revoke what a file holds, under its lock. False: why not has been told. */
 static bool revoke_file(const char *path)
 {
@@ -379,6 +391,8 @@ static enum ctl_exit login(struct ctl_arguments *arguments)
 	enum ctl_exit result;
 	json_t *offer;
 
+	if (!may_change_named_file())
+		return CTL_EXIT_USAGE;
 	options->is_anonymous = true;
 	result = ctl_api_call(options, NULL, &offer, "/v1/login");
 	if (result == CTL_EXIT_OK)
@@ -437,8 +451,10 @@ static enum ctl_exit forget(const char *path)
 
 static enum ctl_exit logout(struct ctl_arguments *arguments)
 {
-	char *path;
-	enum ctl_exit result = ctl_api_find_credentials(arguments->options, &path);
+	char *path = NULL;
+	enum ctl_exit result = may_change_named_file()
+				       ? ctl_api_find_credentials(arguments->options, &path)
+				       : CTL_EXIT_USAGE;
 
 	if (path != NULL)
 		result = forget(path);

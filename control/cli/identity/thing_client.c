@@ -37,10 +37,13 @@ static const char create_doc[] =
 	"  quorate client create shop --role writer --write shop.credentials\n"
 	"  QUORATE_CREDENTIALS=shop.credentials quorate append orders";
 
-static const char alter_doc[] = "Change a client's roles or redirects, or give it a new secret."
-				"\v"
-				"Example:\n"
-				"  quorate client alter shop --new-secret --write shop.credentials";
+static const char alter_doc[] =
+	"Change a client's roles or redirects, or give it a new secret."
+	"\v"
+	"--write replaces only a file of the same client, and keeps its format.\n"
+	"\n"
+	"Example:\n"
+	"  quorate client alter shop --new-secret --write shop.credentials";
 
 static const char delete_doc[] = "Delete a client. Its tokens and tickets end within a second."
 				 "\v"
@@ -73,6 +76,46 @@ static bool can_write(const char *file, bool creates)
 	return can;
 }
 
+static bool is_native_file_of(const char *path, const char *client)
+{
+	struct dp_credentials credentials = {0};
+	struct dp_reason unused;
+	/* With a token endpoint, the id is that of a login, or of a provider's client. */
+	bool is = dp_credentials_load(&credentials, path, &unused) == QR_OK &&
+		  credentials.token_endpoint == NULL && credentials.client_id != NULL &&
+		  strcmp(credentials.client_id, client) == 0;
+
+	dp_credentials_fini(&credentials);
+	return is;
+}
+
+/** Only the same client's file may be replaced. Sets `format` to the one that the file has. */
+static bool can_replace(const char *path, const char *client, enum ctl_kafka_format *format)
+{
+	enum ctl_kafka_format found = CTL_KAFKA_NONE;
+	struct dp_text_file file;
+	bool is_own = false;
+
+	if (ctl_credentials_read_text(path, &file)) {
+		found = ctl_kafka_properties_format(file.text, client);
+		is_own = found != CTL_KAFKA_NONE || is_native_file_of(path, client);
+		dp_text_fini(&file);
+	}
+	if (!is_own) {
+		ctl_complain("%s already exists, and is not a private file of client '%s': name "
+			     "another file",
+			     path, client);
+		return false;
+	}
+	if (*format != CTL_KAFKA_NONE && *format != found) {
+		ctl_complain("%s has another format: leave out --format, or name another file",
+			     path);
+		return false;
+	}
+	*format = found;
+	return true;
+}
+
 static bool gets_secret(const struct ctl_arguments *arguments)
 {
 	if (arguments->does->action == &ctl_action_create_client)
@@ -82,9 +125,10 @@ static bool gets_secret(const struct ctl_arguments *arguments)
 
 static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 {
-	bool is_for_kafka = arguments->own->kafka.format != CTL_KAFKA_NONE;
+	struct ctl_kafka_properties *kafka = &arguments->own->kafka;
+	enum ctl_exit result;
 
-	if (arguments->file == NULL && is_for_kafka) {
+	if (arguments->file == NULL && kafka->format != CTL_KAFKA_NONE) {
 		ctl_complain("--format needs a file: add --write FILE");
 		return CTL_EXIT_USAGE;
 	}
@@ -97,8 +141,15 @@ static enum ctl_exit complete(struct ctl_arguments *arguments, bool creates)
 	}
 	if (!can_write(arguments->file, creates))
 		return CTL_EXIT_USAGE;
-	return is_for_kafka ? ctl_kafka_properties_find(arguments->options, &arguments->own->kafka)
-			    : CTL_EXIT_OK;
+	if (access(arguments->file, F_OK) == 0 &&
+	    !can_replace(arguments->file, arguments->name, &kafka->format))
+		return CTL_EXIT_USAGE;
+	if (kafka->format == CTL_KAFKA_NONE)
+		return CTL_EXIT_OK;
+	result = ctl_kafka_properties_find(arguments->options, kafka);
+	if (result == CTL_EXIT_OK && !ctl_kafka_properties_can_write(kafka, arguments->file))
+		return CTL_EXIT_USAGE;
+	return result;
 }
 
 static bool write_file(const struct ctl_arguments *arguments, const char *secret)
