@@ -280,6 +280,15 @@ def a_removed_node_does_not_pass_for_joined(_):
     join(words, data, 0, "is node 3")
 
 
+def credentials_name_joined_nodes(site):
+  """A client's file from the first machine also names the daemon of a node that its configuration lacks"""
+  file = Path(site.nodes.directory, "shop.credentials")
+  site.nodes.quorate("client", "create", "shop", "--role", "reader", "--write", str(file))
+  api, = (line.split(" = ")[1] for line in file.read_text().splitlines() if line.startswith("api"))
+  equal(api.split(","), [f"https://{address(node)}:{site.nodes.ports + 80}" for node in (1, 2)], "the daemons")
+  site.nodes.quorate("whoami", "--credentials", str(file), "--api", api.split(",")[1])
+
+
 def a_third_node_raises_all_logs(site):
   """With a third machine, every log gets three replicas unless its creator chose fewer, and the leaders are spread"""
   site.nodes.quorate("log", "create", "pair")
@@ -344,5 +353,5 @@ def a_drain_keeps_the_racks(site):
 if __name__ == "__main__":
   lab.enter_network()
   tap.run([mistakes_change_nothing, only_loopback_is_open_unasked, an_exposed_node_keeps_its_clients, bad_codes_are_refused, no_join_during_a_rotation,
-           a_code_works_once, a_removed_node_does_not_pass_for_joined, a_third_node_raises_all_logs,
+           a_code_works_once, a_removed_node_does_not_pass_for_joined, credentials_name_joined_nodes, a_third_node_raises_all_logs,
            a_new_node_gets_its_share, a_broken_rebalance_is_repaired, a_drain_keeps_the_racks], make_site)

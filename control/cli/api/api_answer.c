@@ -23,6 +23,11 @@ static void complain_of_absence(const struct ctl_api *api, const char *advice)
 			     api->source);
 	} else if (advice != NULL) {
 		ctl_complain("no control daemon answers at %s: %s", places, advice);
+	} else if (api->is_limited_by_file) {
+		ctl_complain(
+			"no control daemon answers at %s: start one with 'quorate-controld', or "
+			"add another daemon's URL to 'api' in %s",
+			places, dp_daemons_identity(api->daemons)->credentials_file);
 	} else {
 		ctl_complain(
 			"no control daemon answers at %s: start one with 'quorate-controld%s%s "

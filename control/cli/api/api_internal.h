@@ -24,6 +24,7 @@ struct ctl_api {
 	char source[DP_CONFIG_PATH_MAX]; /* the configuration that named them; or "" */
 	char cluster[WIRE_NAME_MAX + 1]; /* "": not known */
 	bool lacks_control_plane;	 /* according to that configuration */
+	bool is_limited_by_file; /* the credentials file names the only daemons that it is for */
 };
 
 /** The context of a struct dp_request. A request without one is an ordinary transfer. */

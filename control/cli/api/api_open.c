@@ -19,7 +19,6 @@
 
 #include "dataplane/host/text.h"
 
-#include <fcntl.h>
 #include <glob.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,6 +80,20 @@ static json_t *daemons_in(const char *path, const char *ca)
 	return named;
 }
 
+/* Nothing but this file could have named the cluster. */
+static enum ctl_exit complain_of_file(const char *path)
+{
+	struct dp_credentials credentials;
+
+	if (ctl_credentials_read(path, &credentials)) {
+		ctl_complain("the credentials in %s name no control daemon: add 'api = URL' to "
+			     "them, or use --api URL",
+			     path);
+	}
+	dp_credentials_fini(&credentials);
+	return CTL_EXIT_USAGE;
+}
+
 static enum ctl_exit find_daemons(struct ctl_options *options, struct ctl_api *api)
 {
 	enum ctl_exit result = ctl_options_resolve(options);
@@ -98,9 +111,13 @@ static enum ctl_exit find_daemons(struct ctl_options *options, struct ctl_api *a
 	}
 	api->addresses = daemons_in(ctl_credentials_named(), ca);
 	are_named = json_array_size(api->addresses) != 0;
-	if (are_named && options->target.endpoints == NULL &&
-	    ctl_target_config_path(&options->target) == NULL)
-		return CTL_EXIT_OK;
+	if (options->target.endpoints == NULL && ctl_target_config_path(&options->target) == NULL) {
+		if (are_named)
+			return CTL_EXIT_OK;
+		/* A login, which is anonymous, creates the file. */
+		if (ctl_credentials_named() != NULL && !options->is_anonymous)
+			return complain_of_file(ctl_credentials_named());
+	}
 	result = ctl_target_init(&target, &options->target);
 	if (result != CTL_EXIT_OK)
 		return result;
@@ -185,13 +202,15 @@ static enum ctl_exit take_file(struct ctl_api *api, const char *path, struct dp_
 	} else if (credentials.api == NULL ||
 		   narrow(api, common_daemons(api, path, identity->credentials.ca))) {
 		identity->credentials_file = path;
+		api->is_limited_by_file = credentials.api != NULL;
 		if (identity->credentials.ca == NULL)
 			(void)!dp_credentials_set(&identity->credentials, "ca", credentials.ca);
 	} else {
 		(void)dp_reason_give(
 			&api->cli.withheld, QR_OK,
-			"the credentials in %s are only for %s: name one of these with --api", path,
-			credentials.api);
+			"the credentials in %s are only for %s: name one of these with --api, or "
+			"add the daemon to 'api' in that file",
+			path, credentials.api);
 		if (ctl_credentials_named() != NULL) {
 			ctl_complain("%s", api->cli.withheld.text);
 			result = CTL_EXIT_USAGE;
@@ -404,8 +423,7 @@ static bool file_contains(const char *path, const char *text)
 	struct dp_text_file file;
 	bool contains;
 
-	if (dp_text_read(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK),
-			 DP_CREDENTIALS_FILE_MAX, &file) != QR_OK)
+	if (!ctl_credentials_read_text(path, &file))
 		return false;
 	contains = strstr(file.text, text) != NULL;
 	dp_text_fini(&file);
@@ -413,34 +431,93 @@ static bool file_contains(const char *path, const char *text)
 }
 
 /* Other certificates may be in the way, such as a proxy's. This machine needs no TLS at all. */
-static bool needs_authority(const struct ctl_api *api, const char *ca, const char *authority)
+static bool needs_authority(const struct ctl_api *api, const json_t *daemons, const char *ca,
+			    const char *authority)
 {
 	const char *first = json_string_value(json_array_get(api->addresses, 0));
 
-	if (authority[0] == '\0' || are_all_local(api->addresses))
+	if (authority[0] == '\0' || are_all_local(daemons))
 		return false;
 	if (ca != NULL)
 		return dp_http_is_inline_ca(ca) || file_contains(ca, authority);
 	return dp_daemon_is_socket(first) || api->cli.has_used_authority;
 }
 
-/* The file may go to a client outside a NAT. */
-static void add_advertised(json_t *addresses, const struct ctl_options *options)
+static void add_once(json_t *addresses, struct wire_address at, const char *scheme)
+{
+	char *url = ctl_heap_print("%s://%s", scheme, ctl_units_address(at.ip, at.port).text);
+
+	if (at.port != 0 && !qr_ip_is_none(at.ip) && ctl_addresses_find(addresses, url) == NULL)
+		ctl_json_append(addresses, json_string_nocheck(url));
+	free(url);
+}
+
+static struct wire_address daemon_beside(struct wire_address node)
+{
+	return (struct wire_address){node.ip, node.port != 0 ? wire_daemon_port(node.port) : 0};
+}
+
+static void drop_daemon(json_t *addresses, const struct dp_node_config *node)
+{
+	char *url = ctl_heap_print("http://%s", dp_config_endpoint(node, "control").text);
+	const json_t *listed = ctl_addresses_find(addresses, url);
+
+	for (size_t i = 0; listed != NULL && i < json_array_size(addresses); i++) {
+		if (json_array_get(addresses, i) == listed) {
+			(void)json_array_remove(addresses, i);
+			break;
+		}
+	}
+	free(url);
+}
+
+/* True if the configuration's addresses for this node are still right. */
+static bool is_current(const struct dp_node_config *node, const struct ctl_member *member)
+{
+	return node != NULL &&
+	       (node->named != 0 || qr_ip_is_none(member->endpoint.ip) ||
+		wire_endpoint_is_at(&member->endpoint, node->host_ip, node->host_port));
+}
+
+/**
+ * Update the configuration's daemons with the nodes that have joined, moved or left.
+ * @param advertised  receives the addresses for a client outside a NAT.
+ */
+static void follow_nodes(struct ctl_options *options, json_t *daemons, json_t *advertised)
 {
 	struct dp_config *config = ctl_target_peek_config(&options->target);
+	bool is_described = config != NULL && !options->is_anonymous &&
+			    ctl_options_discover(options) == CTL_EXIT_OK &&
+			    options->cluster->is_described;
 
 	for (uint32_t i = 0; config != NULL && i < config->node_count; i++) {
 		const struct dp_node_config *node = &config->nodes[i];
-		struct wire_address at = node->advertise_control;
 
-		if (at.port == 0 && node->advertise.port != 0) {
-			at = (struct wire_address){node->advertise.ip,
-						   wire_daemon_port(node->advertise.port)};
+		if (is_described && ctl_cluster_member(options->cluster, node->node) == NULL) {
+			drop_daemon(daemons, node);
+		} else {
+			add_once(advertised,
+				 node->advertise_control.port != 0 ? node->advertise_control
+								   : daemon_beside(node->advertise),
+				 "https");
 		}
-		if (at.port != 0) {
-			ctl_json_append(
-				addresses,
-				json_sprintf("https://%s", ctl_units_address(at.ip, at.port).text));
+	}
+	for (uint32_t i = 0; is_described && i < options->cluster->member_count; i++) {
+		const struct ctl_member *member = &options->cluster->members[i];
+		const struct wire_endpoint *node = &member->endpoint;
+		struct wire_address inside =
+			daemon_beside((struct wire_address){node->ip, node->port});
+		bool has_nat = node->advertised.port != 0;
+
+		if (is_current(dp_config_node(config, node->node), member))
+			continue;
+		add_once(daemons, node->daemon.port != 0 && !has_nat ? node->daemon : inside,
+			 ctl_options_ca(options) != NULL ? "https" : "http");
+		if (has_nat) {
+			add_once(advertised,
+				 node->daemon.port != 0 ? node->daemon
+							: daemon_beside(node->advertised),
+				 "https");
 		}
 	}
 	free(config);
@@ -472,23 +549,28 @@ bool ctl_api_name_daemons(struct ctl_options *options, struct dp_credentials *cr
 	json_t *caller =
 		is_socket || !options->is_anonymous ? ctl_api_peek(options, 0, "/v1/whoami") : NULL;
 	const char *authority = ctl_json_word(caller, "authority");
+	json_t *daemons = json_copy(api->addresses);
+	json_t *advertised = json_array();
 	json_t *addresses;
 	char *named_ca = NULL;
 
-	if (needs_authority(api, ca, authority)) {
-		addresses = with_tls(api->addresses, false);
-		if (api->source[0] != '\0')
-			add_advertised(addresses, options);
+	if (api->source[0] != '\0')
+		follow_nodes(options, daemons, advertised);
+	if (needs_authority(api, daemons, ca, authority)) {
+		addresses = with_tls(daemons, false);
+		(void)json_array_extend(addresses, advertised);
 		named_ca = ctl_credentials_inline_ca(authority);
 	} else if (ca == NULL && is_socket && json_is_true(json_object_get(caller, "tls"))) {
-		addresses = with_tls(api->addresses, true); /* sockets need no trust in it */
+		addresses = with_tls(daemons, true); /* sockets need no trust in it */
 		ctl_complain("the daemons use TLS: if a program's machine does not trust their "
 			     "certificate, add 'ca = FILE' to the credentials");
 	} else {
-		addresses = ctl_addresses_private(api->addresses);
+		addresses = ctl_addresses_private(daemons);
 		if (ca != NULL)
 			named_ca = dp_http_is_inline_ca(ca) ? strdup(ca) : realpath(ca, NULL);
 	}
+	json_decref(advertised);
+	json_decref(daemons);
 	json_decref(caller);
 	return name_daemons(addresses, named_ca, credentials);
 }

@@ -129,20 +129,26 @@ enum qr_error dp_credentials_load(struct dp_credentials *credentials, const char
 {
 	struct dp_text_file file;
 	enum qr_error error = read_file(path, &file, ret_reason);
+	struct dp_credentials refused = {0};
 	uint32_t line;
+	bool is_open;
 
 	if (error != QR_OK)
 		return error;
-	if ((file.status.st_mode & (S_IROTH | S_IWOTH)) != 0) {
-		error = dp_reason_give(ret_reason, QR_CONFIG,
-				       "the credentials in %s are open to all users: chmod 600 it",
-				       path);
-	} else if ((error = dp_credentials_parse(credentials, file.text, &line)) != QR_OK) {
+	/* A file of another kind, such as a certificate, must not get the advice to chmod it. */
+	is_open = (file.status.st_mode & (S_IROTH | S_IWOTH)) != 0;
+	error = dp_credentials_parse(is_open ? &refused : credentials, file.text, &line);
+	if (error != QR_OK) {
 		(void)dp_reason_give(ret_reason, error,
 				     "%s:%u: expected NAME = VALUE, with a name such as api, "
 				     "ca, token, token_file, client_id or client_secret",
 				     path, line);
+	} else if (is_open) {
+		error = dp_reason_give(ret_reason, QR_CONFIG,
+				       "the credentials in %s are open to all users: chmod 600 it",
+				       path);
 	}
+	dp_credentials_fini(&refused);
 	dp_text_fini(&file);
 	return error;
 }

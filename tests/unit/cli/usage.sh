@@ -191,6 +191,23 @@ expect 'a role that permits nothing' 2 '--register, --lookup, --call or --allow'
 expect 'a grant without a resource' 2 'give VERB:RESOURCE' role create shop --allow read
 expect 'a mapping without a role' 2 'give VALUE=ROLE' issuer add corp --map ops
 expect 'credentials replace no file' 2 'good.ini already exists' client create shop --write good.ini
+printf '%064x\n' 1 >a.key
+printf 'client_id = shop\nclient_secret = s\n' >shop.native
+printf 'sasl.username=client:shop\n' >shop.properties
+chmod 600 a.key shop.native shop.properties
+for file in a.key shop.native shop.properties .; do
+	expect "a new secret spares $file" 2 "not a private file of client 'sho'" client alter sho --new-secret --write "$file"
+done
+for file in shop.native shop.properties; do
+	expect "$file keeps its format" 2 'has another format' client alter shop --new-secret --write "$file" --format java
+done
+expect 'a login replaces no key' 2 'a.key:1: expected' login --credentials a.key --api 127.0.0.1:1
+expect 'a logout deletes no key' 2 'a.key:1: expected' logout --credentials a.key --api 127.0.0.1:1
+expect 'credentials that are missing' 2 'the credentials file nope' status --credentials nope
+expect 'credentials of another kind' 2 'good.ini:1: expected' status --credentials good.ini
+expect 'credentials without a daemon' 2 'name no control daemon' status --credentials shop.native
+echo 'api = 127.0.0.1:1' >>shop.native
+expect 'credentials whose daemon is down' 1 "to 'api' in shop.native" user list --credentials shop.native
 expect 'no secret to write' 2 'use --new-secret' client alter shop --write shop.credentials
 expect 'a subject without its kind' 2 'give user:ada or client:ada' token create ada
 expect 'what is no token' 1 'not a signed JWT' token inspect good.ini

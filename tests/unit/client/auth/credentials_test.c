@@ -91,7 +91,11 @@ static void a_file_is_private_and_no_problem_repeats_it(void **state)
 	assert_non_null(strstr(reason.text, ":1: expected"));
 	assert_int_equal(fchmod(fd, 0604), 0);
 	assert_int_equal(dp_credentials_load(&credentials, path, &reason), QR_CONFIG);
+	assert_non_null(strstr(reason.text, ":1: expected"));
+	assert_int_equal(pwrite(fd, "logs = ab\n", 10, 0), 10);
+	assert_int_equal(dp_credentials_load(&credentials, path, &reason), QR_CONFIG);
 	assert_non_null(strstr(reason.text, "chmod 600"));
+	assert_null(credentials.logs);
 	assert_int_equal(ftruncate(fd, DP_CREDENTIALS_FILE_MAX + 1), 0);
 	assert_int_equal(dp_credentials_load(&credentials, path, &reason), QR_CONFIG);
 	assert_non_null(strstr(reason.text, "more than"));
