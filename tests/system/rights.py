@@ -201,6 +201,9 @@ def names_of_logs(site):
   command = command_of(site, "tenant", "logs:append,read:own.*", "consumer-groups:consume:merger")
   status, said = command("log list -o json")
   check(status == 0 and "own.a" in said and "own.b" in said and "merger" not in said and "orders" not in said, said)
+  check("_audit" not in said and "_control" not in said, said)
+  said = command_of(site, "inspector", "audit:read")("log list")[1]
+  check("_audit" in said and "_control" not in said, said)
   equal([command(f"append {log} -p 8", b"x\n")[0] for log in ("own.a", "own.b")], [0, 0], "the appends to its own logs")
   for log in ("merger", "mergers"):
     check(f"no right to use '{log}'" in command(f"read {log}")[1], f"another error for {log}")

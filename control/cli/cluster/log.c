@@ -10,6 +10,8 @@
 #include "control/shared/cluster/holder.h"
 #include "control/shared/cluster/rules.h"
 
+#include "consensus/wire/known.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -76,6 +78,21 @@ static json_t *log_row(const struct ctl_cluster *cluster, const json_t *position
 			 known ? json_integer(bytes) : json_null());
 }
 
+/* Nodes describe the cluster's own logs to everybody, even without a right on them. */
+static bool is_hidden(struct ctl_options *options, const char *log)
+{
+	json_t *answer = NULL;
+	bool may_read;
+
+	if (!options->is_barred || log[0] != '_')
+		return false;
+	if (strcmp(log, WIRE_AUDIT_LOG) == 0)
+		answer = ctl_api_peek(options, 0, "/v1/can-i?verb=read&resource=audit");
+	may_read = json_is_true(json_object_get(answer, "allowed"));
+	json_decref(answer);
+	return !may_read;
+}
+
 static enum ctl_exit list(struct ctl_arguments *arguments)
 {
 	static const struct ctl_row_column columns[] = {
@@ -106,7 +123,8 @@ static enum ctl_exit list(struct ctl_arguments *arguments)
 	}
 	json_object_foreach(logs, name, positions)
 	{
-		ctl_json_append(rows, log_row(cluster, positions));
+		if (!is_hidden(arguments->options, name))
+			ctl_json_append(rows, log_row(cluster, positions));
 	}
 	json_decref(logs);
 	if (!arguments->options->json && !arguments->options->csv)
