@@ -180,7 +180,7 @@ def full_disks_can_be_freed():
     """On full disks, after any number of ordinary changes, a retention can be lowered and a log deleted"""
     with cluster_on_images() as (daemons, disks):
         nodes = daemons.cluster
-        for command in (("alter", "demo", "--retention-bytes", "2M"), ("delete", "big", "--yes")):
+        for command in (("alter", "demo", "--retention-bytes", "2M", "--yes"), ("delete", "big", "--yes")):
             if command[1] == "big":  # not earlier: the first change must find nodes that never changed their rosters
                 wait_for(lambda: nodes.quorate("log", "create", "big", check=False).returncode == 0, PATIENCE_S, "a new log")
             nodes.quorate("append", command[1], input=(b"x" * 60000 + b"\n") * 350)
