@@ -16,7 +16,7 @@ import gateways
 import tap
 from cluster import Daemons, wait_for, wait_for_data
 from gateways import batch
-from kafka_admin import INVALID_TOPIC, SETTINGS, TIMED_OUT, UNKNOWN_TOPIC, ask, create, new_topic, results
+from kafka_admin import INVALID_TOPIC, POLICY, SETTINGS, TIMED_OUT, UNKNOWN_TOPIC, ask, create, new_topic, results
 from tap import check, equal
 from transactional import Producer
 
@@ -136,7 +136,8 @@ def deletion(site):
   """Such topics and groups can be deleted. After the log of names was deleted, the daemons still know the names"""
   equal(ask(site, DeleteGroupsRequest[1]([GROUP]), site.coordinator(GROUP)).results, [(GROUP, 0)], "the group")
   deleted = ask(site, DeleteTopicsRequest[3]([STREAMS, "_absent", NAMES], 30000))
-  equal(deleted.topic_error_codes, [(STREAMS, 0), ("_absent", UNKNOWN_TOPIC), (NAMES, 0)], "the topics")
+  equal(deleted.topic_error_codes, [(STREAMS, 0), ("_absent", UNKNOWN_TOPIC), (NAMES, POLICY)], "the topics")
+  site.nodes.quorate("log", "delete", NAMES, "--yes")
   site.stop()
   site.start()
   wait_for(lambda: topics(site) == {"plain", CONFIGURED, *TOPICS[1:]}, 60, "the names are back")
