@@ -161,7 +161,7 @@ class Operator:
       words = found[1].split()
       if words[:2] == ["log", "continue"]:
         self.model.accept_abandoned_ends(site.run(*words, "--dry-run").out)
-      self.insist(*words)
+      self.insist(*words, confirmations=("--yes",))
     else:
       return False
     return True
