@@ -61,9 +61,11 @@ enum qr_error dp_config_security_finish(struct dp_config *config,
 {
 	enum qr_error error = place_key(config, ret_problem);
 
-	if (error == QR_OK && (config->tls_certificate[0] == '\0') != (config->tls_key[0] == '\0'))
+	if (error == QR_OK &&
+	    (config->tls_certificate[0] == '\0') != (config->tls_key[0] == '\0')) {
 		return dp_config_complain(ret_problem,
 					  "[tls] needs both certificate and key, or neither");
+	}
 	return error != QR_OK ? error : check_url(config->security_url, ret_problem);
 }
 

@@ -300,7 +300,7 @@ def no_early_access():
     daemons.start(3)
     equal({token_status(3) for _ in range(2)}, {503}, "the answers beside a node that has not run")
     nodes.start(3)
-    wait_for(lambda: check(token_status(3) == 503, "an early answer") or "only the restored nodes" in daemons.output(3), 60, "the daemon names the cause")
+    wait_for(lambda: equal(token_status(3), 503, "an early answer") or "only the restored nodes" in daemons.output(3), 60, "the daemon names the cause")
     daemons.start(1)
     equal(wait_for(lambda: {token_status(node) for node in (1, 3)} - {503}, 60, "the daemons judge credentials"), {401}, "their first answers")
     check(not serves_strangers(nodes, 1), "the restored node is open")
