@@ -575,7 +575,7 @@ void ctl_api_delete_log(const struct ctl_http_call *call)
 		return;
 	args = json_pack("{s:s}", "name", deletion.name);
 	loss = find_loss(call, deletion.name);
-	/* Nobody is asked to confirm a deletion that the state refuses. */
+	/* Ask for a confirmation only if the state would accept the deletion. */
 	if (loss != NULL && !ctl_http_flag(call->request, "dry_run")) {
 		if (ctl_api_would_accept(call, "log.delete", args))
 			(void)ctl_api_may_lose(call, deletion.name, loss);

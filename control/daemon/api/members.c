@@ -240,7 +240,7 @@ void ctl_api_change_members(const struct ctl_http_call *call)
 		}
 		loss = find_loss(call, &order);
 	}
-	/* Nobody is asked to confirm a change that the state refuses. */
+	/* Ask for a confirmation only if the state would accept the change. */
 	if ((loss == NULL || ctl_api_would_accept(call, "member.change", args)) &&
 	    ctl_api_may_lose(call, order.log, loss) &&
 	    ctl_api_begin(call, "member.change", json_incref(args)))

@@ -204,7 +204,7 @@ enum qr_error dp_access_find_credentials(const struct dp_identity *identity, con
 		return dp_reason_give(ret_reason, QR_CONFIG, "client_secret needs client_id");
 	if (dp_credentials_have_secret(found))
 		return QR_OK;
-	/* The caller would go on to the cluster's key, and act with rights that nobody meant. */
+	/* Without a refusal, the client would fall back to the cluster's key, with all rights. */
 	if (file != NULL && is_named) {
 		return dp_reason_give(ret_reason, QR_CONFIG,
 				      "%s has none of token, token_file and client_secret", file);

@@ -46,7 +46,7 @@ struct dp_seek_last {
 	uint64_t window;  /* its size in offsets */
 	uint64_t missing; /* records that the newer windows lacked */
 	uint64_t counted; /* in this window */
-	/* Of the caller, with room for 2 * MIN(N, DP_SEEK_MATCHES_MAX). */
+	/* The caller owns this array, which has 2 * MIN(N, DP_SEEK_MATCHES_MAX) elements. */
 	struct dp_seek_match *matches;
 };
 
