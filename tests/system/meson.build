@@ -60,6 +60,7 @@ cluster_tests = {
   'bonds': {'timeout': 900, 'tools': ['vm', 'busybox'], 'heavy': true},
   'numa': {'timeout': 420, 'tools': ['vm', 'busybox'], 'heavy': true},
   'bench_harness': {'timeout': 120},
+  'bench_interfaces': {'timeout': 420, 'tools': ['kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, interfaces_load_exe]},
   'bench_packets': {'timeout': 480, 'all_drivers': true, 'heavy': true, 'needs': [packets_round_exe, packets_library_exe, floor_exe]},
   'bench_peers': {'timeout': 120},
   'debian_python': {'timeout': 300, 'needs': [libquorate.get_shared_lib()]},
@@ -308,7 +309,7 @@ gate_tests = [
 
 # The gate runs these when tests/subjects.txt selects them, and if it has time.
 long_tests = [
-  'kafka_wide', 'machine_restores', 'machine_survivors', 'rust', 'autopilot', 'bypass_cards', 'lab_bypass',
+  'kafka_wide', 'machine_restores', 'machine_survivors', 'rust', 'autopilot', 'bypass_cards', 'lab_bypass', 'bench_interfaces',
   'kafka_flink', 'kafka_spark', 'kubernetes', 'drill', 'first_cluster',
   'advertised', 'api', 'archive_control', 'archive_disaster', 'archive_reads', 'archive_rounds', 'archive_timelines', 'audit', 'bare_metal',
   'bench_packets', 'bench_peers', 'bindings', 'bonds', 'bundle', 'card_faults', 'cards', 'client_certificates', 'clocks', 'compaction_space', 'compose',
