@@ -27,19 +27,19 @@ from .kafka_bench import PYTHON
 LIBRARIES = ["c", "rust", "go", "java", "python"]
 PROGRAMS = [*LIBRARIES, "python-debian", "kafka"]
 INTERFACES = [*PROGRAMS, "cli", "cli-key-field", "cli-json", "cli-csv", "http", "http-ndjson", "http-key-field", "http-envelopes", "http-pages"]
-# Each row's interfaces, and its share of a size's records.
+# Each row's interfaces, and its share of a size's records. The rows that read a whole log need all of them.
 ROWS = {
-  "append": ([name for name in INTERFACES if name not in ("cli-csv", "http-pages")], 1),
+  "append": ([name for name in INTERFACES if name not in ("cli-csv", "http-pages")], 0.6),
   "read": ([name for name in INTERFACES if "key-field" not in name], 1),
   "group": ([*LIBRARIES, "kafka", "cli", "http"], 1),
   "transaction": ([*LIBRARIES, "kafka", "cli", "http"], 0.003),
-  "search": ([*LIBRARIES, "kafka", "cli", "http"], 0.0001),
-  "command": (LIBRARIES, 0.4),
-  "catch-up": (LIBRARIES, 1),
+  "search": ([*LIBRARIES, "kafka", "cli", "http"], 0.0002),
+  "command": (LIBRARIES, 0.3),
+  "catch-up": (LIBRARIES, 0.6),
 }
 # Each size's title, its records in a round, and their least and most bytes.
-SIZES = {"small": ("16 B", 200_000, 16, 16), "medium": ("300 B", 100_000, 300, 300), "varying": ("varying", 30_000, 16, 4096),
-         "large": ("64 KiB", 400, 65536, 65536)}
+SIZES = {"small": ("16 B", 100_000, 16, 16), "medium": ("300 B", 60_000, 300, 300), "varying": ("varying", 20_000, 16, 4096),
+         "large": ("64 KiB", 300, 65536, 65536)}
 SHAPES = [size + suffix for size in SIZES for suffix in ("", "-64")]
 
 
