@@ -23,7 +23,7 @@ RELEASED = {
   "bench-failover": "--rounds 5 --link memif --engine raft | --link host --engine paxos --stale 1 --dir d",
   "bench-follow": "--partitions 1,1000 --records 100 --idle 10 | --idle 0.5",
   "bench-groups": "| other-build --transactions",
-  "bench-http": "--seconds 3 --writers 4 | --seconds 0.5",
+  "bench-http": "--seconds 3 | --seconds 0.5",
   "bench-kafka": "--only quorate,kafka-flush,kafka --rows 1,64,large-1,large-64,latency,idle --rounds 3 --seconds 3 --jvm-warmup 150 "
                  "--connections 10000 --idle adaptive --build build | --producer a=1 --producer b=2 --loops 2 --idle poll --dir d",
   "bench-metrics": "--partitions 100 --runs 31 | --realtime --dir d",
