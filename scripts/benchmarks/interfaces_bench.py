@@ -237,10 +237,10 @@ def print_targets(results: Results) -> None:
   markdown(["ratio", title("medium"), title("medium-64"), "target, at most"], [row for row in rows if row[1:3] != [" ", " "]])
 
 
-def print_worst(results: Results, count: int = 8) -> None:
-  """List each interface's worst shape. The CLI's transactions and searches include its start, so they do not compete."""
+def print_worst(results: Results, count: int = 10) -> None:
+  """List the worst shape of each row and interface. Python counts once. The CLI's transactions and searches include its start, so they do not count."""
   pairs = [(cell, base) for cell in results if cell != (base := cell._replace(interface="c")) and base in results
-           and cell[:2] not in (("transaction", "cli"), ("search", "cli"))]
+           and cell.interface != "python-debian" and cell[:2] not in (("transaction", "cli"), ("search", "cli"))]
   for part, where in (("own", "the client or the server"), ("nodes", "the nodes")):
     worst = {cell[:2]: (times, cell) for times, cell in sorted((ratio(results, part, cell, base), cell) for cell, base in pairs)}
     markdown([f"worst in {where}", "records", "times C"],

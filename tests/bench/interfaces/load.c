@@ -72,6 +72,12 @@ static void consume(const char *group, const char *since_ns, size_t limit)
 	quorate_consumer_close(consumer);
 }
 
+static void search(const char *since_ns)
+{
+	for (size_t i = 0; i < record_count; i++)
+		consume("", since_ns, 1);
+}
+
 static void transact(void)
 {
 	static struct quorate_transactor *transactor;
@@ -115,11 +121,12 @@ static void submit(void)
 
 	if (!machine)
 		machine = open_machine();
-	for (size_t i = 0; i < record_count; i++)
+	for (size_t i = 0; i < record_count; i++) {
 		must(quorate_machine_submit(machine,
 					    QUORATE_COMMAND(.data = records[i].value,
 							    .size_bytes = records[i].value_bytes),
 					    -1, NULL));
+	}
 	while (handled_count < record_count)
 		(void)step(machine);
 }
@@ -138,18 +145,17 @@ static void run_round(const char *row, const char *line)
 {
 	if (strcmp(row, "append") == 0)
 		append();
-	else if (strcmp(row, "read") == 0)
+	if (strcmp(row, "read") == 0)
 		consume("", "", SIZE_MAX);
-	else if (strcmp(row, "group") == 0)
+	if (strcmp(row, "group") == 0)
 		consume(line, "", SIZE_MAX);
-	else if (strcmp(row, "transaction") == 0)
+	if (strcmp(row, "transaction") == 0)
 		transact();
-	else if (strcmp(row, "search") == 0)
-		for (size_t i = 0; i < record_count; i++)
-			consume("", line, 1);
-	else if (strcmp(row, "command") == 0)
+	if (strcmp(row, "search") == 0)
+		search(line);
+	if (strcmp(row, "command") == 0)
 		submit();
-	else if (strcmp(row, "catch-up") == 0)
+	if (strcmp(row, "catch-up") == 0)
 		catch_up();
 }
 
