@@ -9,6 +9,7 @@ import os
 import resource
 import select
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -106,7 +107,9 @@ def command_of(language: str) -> list[str]:
     case "c":
       return [host.built(tap.BUILD, "tests/bench/interfaces_load")]
     case "go":
-      return [golang.build(f"{SOURCES}/go", f"{work}/go-load")]
+      done = golang.go(f"{SOURCES}/go", "build", "-buildvcs=false", "-o", f"{work}/go-load")  # golang.build strips the symbols that perf needs
+      tap.check(done.returncode == 0, done.stdout)
+      return [f"{work}/go-load"]
     case "rust":
       cargo.run("cargo", "build", "--frozen", "--release", cwd=f"{SOURCES}/rust")
       return [f"{cargo.WORK}/target/release/rust-load"]
@@ -169,7 +172,7 @@ def cli(job: Job, form: str) -> Iterator[Load]:
 
   lines = envelopes(job) if job.row == "transaction" or (job.row, form) == ("append", "json") else job.values
   path = job.file(lines if job.row == "append" else [])
-  with open(os.memfd_create("output"), "r+b", buffering=0) as output:
+  with tempfile.TemporaryFile(buffering=0, dir="/dev/shm") as output:
     start_s = min(quorate("read", "empty") for _ in range(3))
     yield Load(run, lambda: used_s, {"json": tally_envelopes, "csv": tally_csv}.get(form, tally_lines))
 
