@@ -45,6 +45,7 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'auth/credentials.c',
   'auth/ticket_request.c',
   'core/append.c',
+  'core/background.c',
   'core/batches.c',
   'core/client.c',
   'core/config.c',
@@ -70,6 +71,7 @@ qr_client_socket_sources = qr_client_records_sources + files(
   'net/node_client.c',
   'net/udp.c',
   'net/udp_addresses.c',
+  'python/native/calls.c',
   'services/json.c',
   'services/registration.c',
   'services/services.c',
@@ -113,7 +115,7 @@ libquorate = both_libraries('quorate', libquorate_object,
   install: true,
 )
 
-libquorate_headers = ['quorate.h', 'quorate_elections.h', 'quorate_groups.h', 'quorate_machines.h', 'quorate_records.h', 'quorate_service.h', 'quorate_transactions.h', 'quorate_transport.h']
+libquorate_headers = ['quorate.h', 'quorate_background.h', 'quorate_elections.h', 'quorate_groups.h', 'quorate_machines.h', 'quorate_records.h', 'quorate_service.h', 'quorate_transactions.h', 'quorate_transport.h']
 install_headers(libquorate_headers)
 
 import('pkgconfig').generate(libquorate,

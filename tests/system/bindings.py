@@ -13,10 +13,10 @@ import random
 import re
 import shutil
 import signal
-import struct
 import subprocess
 import sys
 import tempfile
+import sysconfig
 import time
 import unittest.mock
 import urllib.parse
@@ -71,7 +71,7 @@ def run(*command, must=True, cwd=None, timeout_s=280, **environment):
   return done.stdout
 
 
-HEADERS = "".join(read(CLIENT, f"quorate{name}.h") for name in ("", "_records", "_groups", "_transactions", "_elections", "_machines"))
+HEADERS = "".join(read(CLIENT, f"quorate{name}.h") for name in ("", "_records", "_groups", "_transactions", "_elections", "_background", "_machines"))
 ERRORS = {name: int(number) for name, number in re.findall(r"^\tQUORATE_(?!TRANSACTION_|EVENT_)(\w+) = (\d+)", HEADERS, re.M)}
 
 
@@ -115,24 +115,18 @@ def own_tests(language, names, report, passed):
 
 
 def python_matches_the_headers():
-  """Python's structs, formats, flags, error numbers and functions are those of the headers"""
-  claims = [f"QUORATE_RECORD_PARTITION == {_native.RECORD_PARTITION}", f"QUORATE_RECORD_OPAQUE == {_native.RECORD_OPAQUE}",
-            f"QUORATE_RECORD_OFFSET == {_native.RECORD_OFFSET}", f"QUORATE_VERSION_NUMBER >= {_native.VERSION_NUMBER}"]
+  """Python's structs, flags, error numbers and functions are those of the headers"""
+  claims = [f"QUORATE_VERSION_NUMBER >= {_native.VERSION_NUMBER}"]
   claims += [f"QUORATE_NOTICE_{kind.upper()} == {flag}" for flag, kind in _native.NOTICES.items()]
   claims += [f"QUORATE_TRANSACTION_{state.name} == {state.value}" for state in quorate.State]
   claims += [f"QUORATE_EVENT_{kind} == {getattr(_machine, kind)}" for kind in re.findall(r"^\tQUORATE_EVENT_(\w+)", HEADERS, re.M)]
   claims += [f"QUORATE_TRANSACTION_ID_BYTES == {_native.TRANSACTION_ID_BYTES}"]
-  for mirror in (_native.Header, _native.Record, _native.Result, _native.Position, _native.Part, _native.Undecided, _native.Holder, _native.Command,
-                 _native.Event, _native.MachineStatus):
+  for mirror in (_native.Position, _native.Part, _native.Undecided, _native.Holder, _native.MachineStatus):
     name = "struct quorate" + re.sub("(?=[A-Z])", "_", mirror.__name__).lower()
     claims.append(f"sizeof({name}) == {ctypes.sizeof(mirror)}")
-    letters = getattr(_native, f"{mirror.__name__.upper()}_FORMAT", None)
-    claims += [f"sizeof({name}) == {struct.calcsize(letters)}"] if letters else []
-    for index, (member, _) in enumerate(mirror._fields_):
+    for member, _ in mirror._fields_:
       field = getattr(mirror, member)
       claims.append(f"offsetof({name}, {member}) == {field.offset} && sizeof((({name} *)0)->{member}) == {field.size}")
-      if letters:
-        equal((struct.calcsize(letters[:index + 1]), struct.calcsize(letters[index])), (field.offset + field.size, field.size), f"the format of {member}")
   source = "".join(f"#include <quorate_{name}.h>\n" for name in ("elections", "machines", "transactions"))
   source += "".join(f'_Static_assert({claim}, "{claim}");\n' for claim in claims)
   run("cc", "-fsyntax-only", f"-I{CLIENT}", write("claims.c", source))
@@ -142,6 +136,26 @@ def python_matches_the_headers():
     numbers = (ctypes.c_bool, ctypes.c_int, ctypes.c_uint32, ctypes.c_uint64, ctypes.c_size_t)
     equal([bool(re.search(r"[*[]|_fn ", text)) for text in declared.split(",") if text != "void"], [kind not in numbers for kind in parameters], name)
   check(f'version = "{quorate.library_version()}"' in read(PYTHON, "pyproject.toml"), "pyproject.toml has another version than the library")
+
+
+def the_library_matches_python():
+  """what libquorate declares of Python's stable ABI is in this Python's headers"""
+  include = sysconfig.get_path("include")
+  if not os.path.exists(f"{include}/Python.h"):
+    raise Skip("this Python has no headers")
+  members = "".join(f'_Static_assert(offsetof(PyMethodDef, {name}) == offsetof(struct py_method, {name}), "");\n'
+                    for name in ("ml_name", "ml_meth", "ml_flags", "ml_doc"))
+  run("cc", "-fsyntax-only", f"-I{include}", f"-I{PYTHON}", write("abi.c", f"""
+    #define Py_LIMITED_API 0x030b0000
+    #include <Python.h>
+    #include <stddef.h>
+    #include "native/abi.h"
+    #define _PyArg_ParseTuple_SizeT PyArg_ParseTuple /* The ABI keeps these two names, and the headers do not. */
+    #define _Py_BuildValue_SizeT Py_BuildValue
+    #define CHECK(name, symbol, result, ...) _Static_assert(__builtin_types_compatible_p(__typeof__(symbol), result(__VA_ARGS__)), #symbol);
+    DP_PYTHON_FUNCTIONS(CHECK)
+    _Static_assert(DP_PY_METH_VARARGS == METH_VARARGS && DP_PY_TP_NEW == Py_tp_new && sizeof(PyMethodDef) == sizeof(struct py_method), "");
+    {members}"""))
 
 
 def go_matches_the_headers():
@@ -475,7 +489,7 @@ def measure(nodes):
 def make():
   logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2", "jobs:partitions=2", "left:partitions=2", "right", "rows:partitions=2",
           "accounts:partitions=2", "words", "shouts", "signups", "elected", "awaited", "events", "awaited-store:partitions=3", "emitted", "unpublished",
-          "trimmed:partitions=2", *(f"{name}:partitions=3" for name in ("crowded", "slow", "failing", "large")))
+          "trimmed:partitions=2", *(f"{name}:partitions=3" for name in ("crowded", "echoes", "slow", "failing", "large")))
   with tap.running_cluster(logs=logs, security="required") as nodes, CLEANUP:
     for name in ("QUORATE_CREDENTIALS", "QUORATE_CONTEXT", "QUORATE_API"):
       os.environ.pop(name, None)
@@ -486,7 +500,7 @@ def make():
 
 
 PYTHON_TESTS = [
-  python_matches_the_headers, python_manual,
+  python_matches_the_headers, the_library_matches_python, python_manual,
   *own_tests("Python", re.findall(r"def (test_\w+)", read(PYTHON, "tests/test_quorate.py") + read(PYTHON, "tests/test_aio.py")), python_report,
              r"^NAME .* ok$")]
 

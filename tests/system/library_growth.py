@@ -107,7 +107,7 @@ def append_wait(producer, data):
 def headers():
   """The public headers compile as C99 and as C++11, and the version is the build's"""
   for header in ("quorate.h", "quorate_records.h", "quorate_groups.h", "quorate_elections.h", "quorate_service.h", "quorate_transactions.h",
-                 "quorate_transport.h", "quorate_dpdk.h"):
+                 "quorate_background.h", "quorate_transport.h", "quorate_dpdk.h"):
     for compiler, language, standard in (("cc", "c", "c99"), ("c++", "c++", "c++11")):
       succeed(compiler, "-x", language, f"-std={standard}", "-pedantic", "-Wall", "-Wextra", "-Werror", "-fsyntax-only", "-I", CLIENT, "-",
               input=f"#include <{header}>\n#if QUORATE_VERSION_NUMBER != {lib.quorate_version()}\n#error\n#endif\n")

@@ -65,7 +65,7 @@ def declarations():
   for name, parameters, result in functions:
     kinds = ", ".join(kind for _, kind in typed_names(parameters)) or "void"
     claims.append(f"__builtin_types_compatible_p(__typeof__({name}), {c_type(result or 'c_void')} ({kinds}))")
-  headers = [path for path in glob.glob(f"{CLIENT}/quorate*.h") if "dpdk" not in path] + ["poll.h", "sys/eventfd.h"]
+  headers = [path for path in glob.glob(f"{CLIENT}/quorate*.h") if "dpdk" not in path]
   lines = [f'#include "{header}"' for header in headers] + lines + [f'_Static_assert({claim}, "{claim}");' for claim in claims]
   cargo.run("cc", "-fsyntax-only", write("claims.c", "\n".join(lines) + "\n"))
 
@@ -79,8 +79,8 @@ def build_script():
   """the build names the next step if pkg-config or libquorate is missing, or if the library is too old"""
   old = os.path.dirname(write("old/quorate.pc", "Name: quorate\nDescription: old\nVersion: 0.4.0\nLibs: -lquorate\n"))
   for environment, message in (({"PKG_CONFIG": f"{WORK}/absent"}, "install the package pkgconf"),
-                               ({"PKG_CONFIG_LIBDIR": f"{WORK}/absent"}, "does not find libquorate: install libquorate-dev 0.5.0"),
-                               ({"PKG_CONFIG_LIBDIR": old}, "libquorate 0.4.0 is too old: install libquorate-dev 0.5.0")):
+                               ({"PKG_CONFIG_LIBDIR": f"{WORK}/absent"}, "does not find libquorate: install libquorate-dev 0.6.0"),
+                               ({"PKG_CONFIG_LIBDIR": old}, "libquorate 0.4.0 is too old: install libquorate-dev 0.6.0")):
     status, output = cargo.run("cargo", "check", "--frozen", must=False, PKG_CONFIG_PATH="", **environment)
     check(status != 0 and message in output, output)
 

@@ -208,7 +208,7 @@ int dp_connect_through(const struct quorate_options *options, const struct dp_id
 	if (transport != NULL)
 		client->udp.transport = *transport;
 	client->udp.fd = -1;
-	client->event_fd = -1;
+	client->event_fd = client->background.bell = -1;
 	client->process = getpid();
 	client->timeout_ns = (qr_ns)timeout_ms * 1000000u;
 
@@ -286,6 +286,8 @@ void quorate_close(struct quorate_client *client)
 		quorate_reader_close(LIST_FIRST(&client->readers));
 	if (client->event_fd >= 0)
 		(void)close(client->event_fd);
+	if (client->background.bell >= 0)
+		(void)close(client->background.bell);
 	dp_udp_close(&client->udp);
 	dp_access_destroy(client->udp.access);
 	free(client->machine); /* the arena's memory begins with it */

@@ -109,6 +109,15 @@ struct dp_metadata {
 	uint32_t count;
 };
 
+/** What the program's polling thread has planned (background.c). */
+struct dp_background {
+	int bell;	   /* -1: there is no such thread */
+	qr_ns wake_ns;	   /* the end of its sleep; 0: it will poll at once */
+	bool has_rung;	   /* so the bell is readable */
+	bool has_pipeline; /* a request has joined a long pipeline since the last plan */
+	bool is_napping;   /* one had before that plan, so this sleep is short */
+};
+
 /** Everything of one client: the machine in memory of its own, the socket, what is open. */
 struct quorate_client {
 	char *cluster;	 /* its name */
@@ -116,6 +125,7 @@ struct quorate_client {
 	struct dp_client *machine;
 	struct dp_udp udp;
 	int event_fd; /* of quorate_fd */
+	struct dp_background background;
 	qr_ns timeout_ns;
 	pid_t process; /* that connected: a child that closes its copy does not end the sessions */
 	bool is_interruptible;

@@ -7,23 +7,13 @@ package quorate
 
 /*
 #cgo pkg-config: quorate
-#include <poll.h>
 #include <quorate.h>
-#include <sys/eventfd.h>
 
-#if QUORATE_VERSION_NUMBER < 5000
-#error "this package needs libquorate-dev 0.5.0 or later"
+#if QUORATE_VERSION_NUMBER < 6000
+#error "this package needs libquorate-dev 0.6.0 or later"
 #endif
 
-// A signal only causes an early poll.
-static void sleep_until_needed(int client_fd, int bell, int timeout_ms)
-{
-	struct pollfd fds[] = {{.fd = client_fd, .events = POLLIN}, {.fd = bell, .events = POLLIN}};
-	eventfd_t rings;
-
-	if (poll(fds, 2, timeout_ms) > 0 && fds[1].revents != 0)
-		(void)eventfd_read(bell, &rings);
-}
+#include <quorate_background.h>
 */
 import "C"
 
@@ -32,8 +22,6 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
-	"syscall"
-	"time"
 )
 
 // Client is a connection to a cluster. It has a goroutine and an OS thread until Close.
@@ -44,8 +32,6 @@ type Client struct {
 
 	lock        sync.Mutex // for the rest, for producers and consumers, and for the library
 	handle      *C.struct_quorate_client
-	bell        C.int         // an eventfd that wakes the goroutine
-	sleepsUntil time.Time     // zero: the goroutine will poll soon
 	polled      chan struct{} // closed after the next poll; nil if no caller waits
 	producers   map[*Producer]struct{}
 	members     map[*Consumer]struct{} // of groups
@@ -161,7 +147,7 @@ func (c *Client) try(closed *bool, attempt func() C.int) (<-chan struct{}, error
 	if c.handle != nil {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		defer c.wakeIfDue()
+		defer C.quorate_background_notify(c.handle, 0)
 		if code := attempt(); code != C.QUORATE_AGAIN {
 			return nil, errorOf(code)
 		}
@@ -172,21 +158,10 @@ func (c *Client) try(closed *bool, attempt func() C.int) (<-chan struct{}, error
 	return c.polled, nil
 }
 
-// wakeIfDue wakes the goroutine if a call has left something to do before its sleep ends.
-func (c *Client) wakeIfDue() {
-	if c.sleepsUntil.IsZero() {
-		return
-	}
-	wait := time.Duration(C.quorate_next_timeout(c.handle)) * time.Millisecond
-	if wait == 0 || wait > 0 && wait+time.Millisecond < time.Until(c.sleepsUntil) {
-		c.wake()
-	}
-}
-
+// wake makes the goroutine poll soon. Call it under the lock.
 func (c *Client) wake() {
-	if !c.sleepsUntil.IsZero() {
-		c.sleepsUntil = time.Time{}
-		C.eventfd_write(c.bell, 1)
+	if c.handle != nil {
+		C.quorate_background_wake(c.handle)
 	}
 }
 
@@ -212,12 +187,6 @@ func (c *Client) run(options []Option) {
 	defer close(c.stopped)
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	bell, err := C.eventfd(0, C.EFD_CLOEXEC)
-	if bell < 0 {
-		c.stop(&Error{Err: ErrIO, Reason: fmt.Sprintf("cannot create an eventfd: %v", err)})
-		return
-	}
-	defer syscall.Close(int(bell))
 	handle, err := connect(options)
 	if err != nil {
 		c.stop(err)
@@ -225,18 +194,18 @@ func (c *Client) run(options []Option) {
 	}
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	c.handle, c.bell, c.cluster = handle, bell, C.GoString(C.quorate_cluster_name(handle))
-	for fd := C.quorate_fd(handle); c.err == nil; {
+	c.handle, c.cluster = handle, C.GoString(C.quorate_cluster_name(handle))
+	for c.err == nil {
 		timeoutMs := c.poll()
 		c.lock.Unlock()
-		C.sleep_until_needed(fd, bell, timeoutMs)
+		C.quorate_background_sleep(handle, timeoutMs)
 		c.lock.Lock()
-		c.sleepsUntil = time.Time{}
 	}
 	for p := range c.producers { // only after an error of poll
 		p.release(c.err)
 	}
 	C.quorate_close(handle)
+	c.handle = nil
 }
 
 // poll returns how many milliseconds the goroutine may sleep; -1: no limit.
@@ -248,9 +217,7 @@ func (c *Client) poll() C.int {
 	for p := range c.producers {
 		p.collect()
 	}
-	timeoutMs := C.quorate_next_timeout(c.handle)
-	c.sleepsUntil = time.Now().Add(time.Duration(uint32(timeoutMs)) * time.Millisecond)
-	return timeoutMs
+	return C.quorate_background_plan(c.handle)
 }
 
 func connect(options []Option) (handle *C.struct_quorate_client, err error) {
@@ -267,5 +234,10 @@ func connect(options []Option) (handle *C.struct_quorate_client, err error) {
 		}
 		return errorOf(C.quorate_connect_async(config, &handle))
 	})
+	if err == nil {
+		if err = errorOf(C.quorate_background_start(handle)); err != nil {
+			C.quorate_close(handle)
+		}
+	}
 	return handle, err
 }

@@ -5,6 +5,7 @@ package quorate
 import "C"
 
 import (
+	"cmp"
 	"context"
 	"unsafe"
 )
@@ -51,7 +52,9 @@ func (p *Producer) SendAt(ctx context.Context, partition uint32, offset uint64, 
 	err := p.client.call(ctx, &p.closing, func() C.int {
 		var taken C.size_t
 		code := C.quorate_writer_send_many(p.handle, &raws[0], C.size_t(len(raws)), 0, &taken)
-		first = p.track(taken)
+		for range taken {
+			first = cmp.Or(first, p.track())
+		}
 		return code
 	})
 	return first, err

@@ -52,18 +52,17 @@ type Command struct {
 
 // Result is the future result of one command.
 type Result struct {
-	done  chan struct{}
+	future
 	reply []byte
-	err   error
 }
 
 // Done is closed when the command has its result.
-func (r *Result) Done() <-chan struct{} { return r.done }
+func (r *Result) Done() <-chan struct{} { return r.channel() }
 
 // Wait returns what Apply has returned. If the error matches ErrInDoubt, the command may still apply.
 // The end of the context does not withdraw the command.
 func (r *Result) Wait(ctx context.Context) ([]byte, error) {
-	if err := await(ctx, r.done, "the command has no result yet, and may still apply"); err != nil {
+	if err := r.await(ctx, "the command has no result yet, and may still apply"); err != nil {
 		return nil, err
 	}
 	return r.reply, r.err
@@ -130,7 +129,7 @@ func (m *Machine) Send(ctx context.Context, command Command) (result *Result, er
 			var ticket C.uint64_t
 			code := C.submit_command(m.handle, raw, address(command.Data), &ticket)
 			if code == C.QUORATE_OK {
-				result = &Result{done: make(chan struct{})}
+				result = &Result{future: future{client: m.client}}
 				m.commands[ticket] = result
 			}
 			return code
@@ -143,7 +142,7 @@ func (m *Machine) Send(ctx context.Context, command Command) (result *Result, er
 // that any instance had applied before the call, so the read is linearizable. The function runs in the
 // caller's goroutine, and the instance applies nothing meanwhile. After an error, it has not run.
 func (m *Machine) Read(ctx context.Context, read func()) error {
-	synced := &Result{done: make(chan struct{})}
+	synced := &Result{future: future{client: m.client}}
 	err := m.call(ctx, func() C.int {
 		m.syncs[C.quorate_machine_sync(m.handle)] = synced
 		return C.QUORATE_OK
@@ -152,7 +151,7 @@ func (m *Machine) Read(ctx context.Context, read func()) error {
 		return err
 	}
 	select {
-	case <-synced.done:
+	case <-synced.channel():
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -249,7 +248,7 @@ func (m *Machine) end(cause error) {
 func resolve(waiting map[C.uint64_t]*Result, ticket C.uint64_t, reply []byte, err error) {
 	if result := waiting[ticket]; result != nil {
 		delete(waiting, ticket)
-		result.reply, result.err = reply, err
-		close(result.done)
+		result.reply = reply
+		result.finish(err)
 	}
 }

@@ -1,16 +1,24 @@
 package quorate
 
 /*
+#cgo noescape send_record
+#cgo nocallback send_record
+#include <quorate_background.h>
 #include <quorate_records.h>
 #include <stdlib.h>
 
 // Go may not store its pointers in a struct that it passes to C, so they arrive as arguments.
-static int send_record(struct quorate_writer *writer, struct quorate_record record,
-		       const uint8_t *value, const uint8_t *key)
+static int send_record(struct quorate_client *client, struct quorate_writer *writer,
+		       struct quorate_record record, const uint8_t *value, const uint8_t *key)
 {
+	uint64_t unanswered = quorate_writer_pending(writer);
+	int error;
+
 	record.value = value;
 	record.key = key;
-	return quorate_writer_send(writer, &record, 0, NULL);
+	error = quorate_writer_send(writer, &record, 0, NULL);
+	quorate_background_notify(client, unanswered);
+	return error;
 }
 */
 import "C"
@@ -18,7 +26,6 @@ import "C"
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync/atomic"
 	"unsafe"
@@ -32,9 +39,10 @@ type Producer struct {
 	handle     *C.struct_quorate_writer
 	closing    bool // it takes no more records
 	closed     bool
-	failure    error                    // of a record since Resume; one in doubt, if there is any
-	pending    map[C.uint64_t]*Delivery // by sequence
-	sequence   C.uint64_t               // of the next record
+	failure    error       // of a record since Resume; one in doubt, if there is any
+	pending    []*Delivery // by sequence, from the oldest record without a result; nil: it has one
+	first      C.uint64_t  // the sequence of pending[0]
+	spares     []Delivery  // allocated together
 	results    []C.struct_quorate_result
 }
 
@@ -46,39 +54,24 @@ type Stored struct {
 
 // Delivery is the future result of one record.
 type Delivery struct {
-	done   chan struct{}
+	future
 	stored Stored
-	err    error
 }
 
 // Done is closed when the record has its result.
-func (d *Delivery) Done() <-chan struct{} { return d.done }
+func (d *Delivery) Done() <-chan struct{} { return d.channel() }
 
 // Wait returns the result. The end of the context does not withdraw the record.
 func (d *Delivery) Wait(ctx context.Context) (Stored, error) {
-	if err := await(ctx, d.done, "the record has no result yet, and may still reach the log"); err != nil {
+	if err := d.await(ctx, "the record has no result yet, and may still reach the log"); err != nil {
 		return Stored{}, err
 	}
 	return d.stored, d.err
 }
 
-// await prefers a result to the end of the context. Its error is in doubt.
-func await(ctx context.Context, done <-chan struct{}, doubt string) error {
-	select {
-	case <-done:
-	case <-ctx.Done():
-	}
-	select {
-	case <-done:
-		return nil
-	default:
-		return &Error{Err: ctx.Err(), Reason: fmt.Sprintf("%v: %s", ctx.Err(), doubt), inDoubt: true}
-	}
-}
-
 // Producer opens a producer. The options are the settings of quorate_writer_open, except "results".
 func (c *Client) Producer(ctx context.Context, log string, options ...Option) (*Producer, error) {
-	p := &Producer{client: c, log: log, pending: map[C.uint64_t]*Delivery{}}
+	p := &Producer{client: c, log: log}
 	p.results = make([]C.struct_quorate_result, 1024)
 	p.results[0].size = C.sizeof_struct_quorate_result
 	options = append(slices.Clip(options), Set("results", "all"))
@@ -144,16 +137,14 @@ func (p *Producer) Append(ctx context.Context, record Record) (Stored, error) {
 func (p *Producer) Flush(ctx context.Context) error {
 	var earlier []*Delivery // quorate_writer_flush never finishes while other goroutines send
 	err := p.client.call(ctx, &p.closed, func() C.int {
-		earlier = slices.Collect(maps.Values(p.pending))
+		earlier = slices.Clone(p.pending)
 		return C.QUORATE_OK
 	})
 	if err != nil {
 		return err
 	}
-	for _, delivery := range earlier {
-		select {
-		case <-delivery.done:
-		case <-ctx.Done():
+	for _, delivery := range slices.Backward(earlier) { // so that few of them need a wait
+		if delivery != nil && delivery.await(ctx, "") != nil {
 			return ctx.Err()
 		}
 	}
@@ -196,25 +187,34 @@ func (p *Producer) send(ctx context.Context, record *Record, raw C.struct_quorat
 		defer C.free(unsafe.Pointer(raw.headers))
 	}
 	var delivery *Delivery
-	err = p.client.call(ctx, &p.closing, func() C.int {
-		code := C.send_record(p.handle, raw, address(record.Value), address(record.Key))
+	attempt := func() C.int {
+		code := C.send_record(p.client.handle, p.handle, raw, address(record.Value), address(record.Key))
 		if code == C.QUORATE_OK {
-			delivery = p.track(1)
+			delivery = p.track()
 		}
 		return code
-	})
+	}
+	c := p.client
+	c.lock.Lock()
+	if c.err == nil && !p.closing && ctx.Err() == nil {
+		attempt() // Only a wait or an error needs the slower call below.
+	}
+	c.lock.Unlock()
+	if delivery == nil {
+		err = c.call(ctx, &p.closing, attempt)
+	}
 	return delivery, err
 }
 
-// track adds deliveries for the records that the writer has just taken, under the lock. It returns
-// the first one, or nil.
-func (p *Producer) track(count C.size_t) *Delivery {
-	first := p.sequence
-	for ; count > 0; count-- {
-		p.pending[p.sequence] = &Delivery{done: make(chan struct{})}
-		p.sequence++
+// track adds a delivery for the record that the writer has just taken, under the lock.
+func (p *Producer) track() *Delivery {
+	if len(p.spares) == 0 {
+		p.spares = make([]Delivery, 32)
 	}
-	return p.pending[first]
+	delivery := &p.spares[0]
+	delivery.client = p.client
+	p.spares, p.pending = p.spares[1:], append(p.pending, delivery)
+	return delivery
 }
 
 // collect passes the waiting results to their deliveries, under the lock.
@@ -223,17 +223,21 @@ func (p *Producer) collect() {
 	for len(p.pending) != 0 &&
 		C.quorate_writer_results(p.handle, &p.results[0], C.size_t(len(p.results)), 0, &count) == C.QUORATE_OK && count != 0 {
 		for _, result := range p.results[:count] {
-			delivery := p.pending[result.sequence]
-			delete(p.pending, result.sequence)
+			delivery := p.pending[result.sequence-p.first]
+			p.pending[result.sequence-p.first] = nil
+			var err error
 			if result.error == C.QUORATE_OK {
 				delivery.stored = Stored{uint32(result.partition), uint64(result.offset)}
 			} else {
-				delivery.err = &Error{Err: Code(result.error), Reason: C.GoString(C.quorate_reason()), End: uint64(result.offset), inDoubt: result.in_doubt != 0}
+				err = &Error{Err: Code(result.error), Reason: C.GoString(C.quorate_reason()), End: uint64(result.offset), inDoubt: result.in_doubt != 0}
 				if p.failure == nil || result.in_doubt != 0 {
-					p.failure = delivery.err
+					p.failure = err
 				}
 			}
-			close(delivery.done)
+			delivery.finish(err)
+		}
+		for len(p.pending) != 0 && p.pending[0] == nil {
+			p.pending, p.first = p.pending[1:], p.first+1
 		}
 	}
 }
@@ -244,14 +248,14 @@ func (p *Producer) release(cause error) {
 		return
 	}
 	C.quorate_writer_close(p.handle)
+	p.pending = slices.DeleteFunc(p.pending, func(delivery *Delivery) bool { return delivery == nil })
 	if len(p.pending) != 0 {
 		p.failure = &Error{Err: cause, inDoubt: true, Reason: fmt.Sprintf(
 			"the producer of log %q closed before %d records had a result (%v): read the log to see whether it has them",
 			p.log, len(p.pending), cause)}
 	}
 	for _, delivery := range p.pending {
-		delivery.err = p.failure
-		close(delivery.done)
+		delivery.finish(p.failure)
 	}
 	p.closing, p.closed, p.pending = true, true, nil
 	delete(p.client.producers, p)

@@ -3,7 +3,7 @@
 use std::env;
 use std::process::{Command, exit};
 
-const OLDEST: &str = "0.5.0";
+const OLDEST: &str = "0.6.0";
 
 /// Returns the output, or `None` if pkg-config says no.
 fn pkg_config(option: &str) -> Option<String> {

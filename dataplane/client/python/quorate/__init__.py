@@ -15,9 +15,10 @@ from ._consumer import Consumer, Position, Record
 from ._election import Election, Holder
 from ._errors import (Aborted, Code, ConfigError, Conflict, Denied, Error, Fenced, InDoubt, LibraryError, NotFound, OutOfRange, Timeout, TooLarge, Unavailable,
                       Unsupported, UsageError)
-from ._machine import Context, Machine, MachineStatus, Outcome, StateMachine
+from ._machine import Context, Machine, MachineStatus, StateMachine
 from ._member import Member, Notice
 from ._native import library_version
+from ._outcome import Outcome
 from ._producer import Delivery, Fence, Producer, Stored
 from ._transactor import Part, State, Transaction, Transactor, Undecided
 

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import contextlib
 import copy
 import operator
-import struct
 from collections.abc import Iterator, Mapping
-from ctypes import byref, c_size_t, sizeof, string_at
+from ctypes import byref, sizeof
 from datetime import datetime, timedelta
 from typing import NamedTuple
 
@@ -57,11 +55,6 @@ def _to_datetime(ns: int) -> datetime | None:
   return _native.EPOCH + timedelta(microseconds=ns // 1000) if ns else None
 
 
-def _to_headers(address: int, count: int) -> tuple[tuple[str, bytes], ...]:
-  rows = struct.iter_unpack(_native.HEADER_FORMAT, string_at(address, count * sizeof(_native.Header)))
-  return tuple((string_at(name, name_bytes).decode("utf-8", "surrogateescape"), string_at(value, value_bytes)) for name, name_bytes, value, value_bytes in rows)
-
-
 class Consumer(Resource):
   """Comes from Client.consumer, and is an iterator of records. Threads that share it each get different records."""
 
@@ -74,8 +67,8 @@ class Consumer(Resource):
     self._consumer = self._handle.pointer
     self._ready: Iterator[Record] = iter([])  # `for` and `*` take from it without a call, after which Ctrl-C could drop what they took
     self._batch: list[Record] = []  # what _ready iterates over
-    self._fetched, self._fetched_count = (_native.Record * BATCH_RECORDS)(), c_size_t()
-    self._fetched[0].size = sizeof(_native.Record)
+    self._fetched: list[Record] = []  # They have left the library, and are not in _ready yet.
+    self._notices: list[tuple[int, int, int]] = []  # of a member
     self._ended = False
     try:
       pump.call(None, lambda: self._library.quorate_consumer_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._consumer)))
@@ -88,7 +81,7 @@ class Consumer(Resource):
 
   def __next__(self) -> Record:
     while True:
-      if self._pump.is_open(self._handle):
+      if not (self._pump._stopping or self._handle.closed):
         for record in self._ready:
           return record
         if self._ended:
@@ -110,7 +103,7 @@ class Consumer(Resource):
     positions: dict[int, Position] = {}
 
     def attempt() -> None:
-      self._decode()
+      self._offer()
       waiting = {record.partition: record.offset for record in reversed([*copy.copy(self._ready)])}
       raw = _native.Position(sizeof(_native.Position))
       for index in range(self._library.quorate_consumer_partitions(self._consumer)):
@@ -135,8 +128,10 @@ class Consumer(Resource):
       raise
 
   def _await_records(self, most: int, timeout: float | None) -> None:
-    with contextlib.suppress(Timeout):
+    try:
       self._pump.call(self._handle, lambda: self._fill(most), timeout)
+    except Timeout:
+      pass
 
   # The rest runs under the pump's lock.
 
@@ -148,20 +143,18 @@ class Consumer(Resource):
     self.log_id = self._library.quorate_consumer_log_id(self._consumer)
 
   def _fill(self, most: int) -> int:
-    if not operator.length_hint(self._ready) and not self._fetched_count.value:
-      code: int = self._library.quorate_consumer_fetch(self._consumer, self._fetched, most, 0, self._fetched_count)
-      if code:
-        return code
-      self._ended = not self._fetched_count.value
-    self._decode()
+    if not operator.length_hint(self._ready) and not self._fetched:
+      try:
+        if code := self._pump.calls.fetch(self._consumer.value, most, Record, self._fetched, self._notices):
+          return code
+      except MemoryError:
+        self._pump.release(self._handle)  # Otherwise the next call would skip records.
+        raise
+      self._ended = not self._fetched and not self._notices
+    self._offer()
     return 0
 
-  def _decode(self) -> None:
-    """Copy the fetched records. If Ctrl-C interrupts this, they stay fetched, and the next call starts again."""
-    if count := self._fetched_count.value:
-      rows = struct.iter_unpack(_native.RECORD_FORMAT, memoryview(self._fetched)[:count])
-      records = [
-        Record(string_at(value, value_bytes), string_at(key, key_bytes) if key else None, _to_headers(headers, header_count) if header_count else (),
-               partition, offset, timestamp_ns, append_time_ns, offsets if flags & _native.RECORD_OPAQUE else 0)
-        for _, value, value_bytes, key, key_bytes, headers, header_count, timestamp_ns, flags, partition, offset, append_time_ns, offsets in rows]
-      self._batch, self._ready, self._fetched_count.value = records, iter(records), 0
+  def _offer(self) -> None:
+    """Make the fetched records ready. If Ctrl-C comes first, they stay fetched until the next call."""
+    if self._fetched:
+      self._batch, self._ready, self._fetched = self._fetched, iter(self._fetched), []

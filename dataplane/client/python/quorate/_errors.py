@@ -87,7 +87,7 @@ _CLASSES: dict[int, type[Error]] = {
 def error_of(code: int, reason: str, in_doubt: bool = False, end: int | None = None) -> Error:
   error = _CLASSES.get(code, Error)(reason)
   error.code = Code(code) if code < len(Code) else code  # a newer library has more numbers
-  error.in_doubt = in_doubt or code == Code.IN_DOUBT
+  error.in_doubt = bool(in_doubt) or code == Code.IN_DOUBT
   if isinstance(error, Conflict):
     error.end = end
   return error

@@ -35,7 +35,6 @@ class LoopPump(Pump):
   """Without a running event loop, as at the interpreter's exit, its waits block."""
 
   def __init__(self, settings: Mapping[bytes, bytes], on_end: Callable[[], None] = lambda: None) -> None:
-    self._sleepers: dict[object, dict[asyncio.Future[None], None]] = {}  # by cause, in the order of arrival; the cause None is any poll
     self._woken: list[asyncio.Future[None]] = []
     super().__init__(settings, on_end)
 
@@ -46,7 +45,6 @@ class LoopPump(Pump):
 
   async def repeat(self, attempt: Callable[[], T], timeout: float | None, cause: object = None) -> T:
     """Run `attempt`, which must not wait, and again after each poll as long as it raises Timeout."""
-    self._check_process()
     start = time.monotonic()
     while True:
       with self._lock:  # so that no poll comes between the attempt and the sleep
@@ -60,8 +58,8 @@ class LoopPump(Pump):
       await self._sleep(future, cause, left)
 
   def wake(self, cause: object) -> None:
-    if cause in self._sleepers:
-      self._woken += self._sleepers.pop(cause)
+    if cause in self.sleepers:
+      self._woken += self.sleepers.pop(cause)
 
   def wake_now(self, cause: object) -> None:
     """As `wake`, but from any thread, and without waiting for a poll."""
@@ -82,7 +80,7 @@ class LoopPump(Pump):
 
   def _enlist(self, cause: object) -> "asyncio.Future[None]":
     future = asyncio.get_running_loop().create_future()
-    self._sleepers.setdefault(cause, {})[future] = None
+    self.sleepers.setdefault(cause, {})[future] = None
     return future
 
   async def _sleep(self, future: "asyncio.Future[None]", cause: object, timeout: float | None) -> None:
@@ -94,13 +92,13 @@ class LoopPump(Pump):
         timer.cancel()
       if timer or future.cancelled():  # an idle client may not poll for a long time
         with self._lock:
-          self._sleepers.get(cause, {}).pop(future, None)
+          self.sleepers.get(cause, {}).pop(future, None)
 
   def _wake_callers(self) -> None:
     super()._wake_callers()
     self.wake(None)
     if not self.client:
-      for cause in list(self._sleepers):
+      for cause in list(self.sleepers):
         self.wake(cause)
     self._notify_loops()
 

@@ -7,22 +7,22 @@ application, so a slow command does not cost the lease.
 from __future__ import annotations
 
 import collections
-import concurrent.futures
 import contextlib
+import functools
 import inspect
 import io
 import logging
 import threading
 from collections.abc import Callable, Mapping
-from ctypes import POINTER, byref, c_size_t, c_uint64, c_void_p, sizeof, string_at
+from ctypes import byref, c_size_t, c_void_p, sizeof, string_at
 from datetime import datetime
 from typing import IO, Any, Generic, NamedTuple, Protocol, TypeVar
 
 from . import _native, _states
 from ._errors import Aborted, Error, UsageError, error_of
-from ._native import Data, Setting, to_bytes, to_text, to_unsigned
-from ._producer import Headers, _fill
-from ._pump import AGAIN, Pump, Resource, T, block, timeout_error
+from ._native import Data, Headers, Setting, to_bytes, to_fields, to_text, to_unsigned
+from ._outcome import Outcome
+from ._pump import AGAIN, Pump, Resource, T, block
 
 APPLY, TIMER, DUPLICATE, FAILED, SYNCED, SAVE, LOAD, ELECTED, DEPOSED, WARNING = range(1, 11)
 LEAVE_S = 2.0  # then the leases expire by themselves
@@ -34,6 +34,8 @@ _logger = logging.getLogger("quorate")
 class Context:
   """What `apply` and `on_timer` may use besides the state. It is valid only during that call."""
 
+  __slots__ = ("_machine", "offset", "time_ns")
+
   def __init__(self, machine: "Machine[Any]", offset: int, time_ns: int) -> None:
     self._machine = machine
     self.offset, self.time_ns = offset, time_ns  # the same in all instances
@@ -41,20 +43,18 @@ class Context:
   def emit(self, log: str, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
            partition: int | None = None) -> None:
     """Append a record to another log, exactly once."""
-    record = _native.Record()
-    _fill(record, value, key=key, headers=headers, timestamp=timestamp)
-    if partition is not None:
-      record.flags, record.partition = _native.RECORD_PARTITION, to_unsigned("partition", partition, 31)
-    self._call("emit", to_text("log", log), record)
+    record = to_fields(value, key, headers, timestamp, -1 if partition is None else to_unsigned("partition", partition, 31))
+    machine, name = self._checked_machine(), to_text("log", log)
+    machine._pump.call(machine._handle, lambda: machine._pump.calls.emit(machine._handle.pointer.value, name, record))
 
   def set_timer(self, time: datetime | int | None) -> None:
     """Let `on_timer` run at this time of the cluster, instead of any that was set before. An int is nanoseconds since 1970."""
-    self._call("set_timer", 0 if time is None else _native.to_ns(time))
+    self._checked_machine()._call("set_timer", 0 if time is None else _native.to_ns(time))
 
-  def _call(self, name: str, *arguments: object) -> None:
+  def _checked_machine(self) -> "Machine[Any]":
     if self._machine._context is not self or threading.current_thread() is not self._machine._thread:
       raise UsageError("a context is valid only during its call of apply or on_timer, and in that thread")
-    self._machine._call(name, *arguments)
+    return self._machine
 
 
 class StateMachine(Protocol):
@@ -80,27 +80,6 @@ class MachineStatus(NamedTuple):
   epoch: int  # of this instance's lease; 0: it is not elected
   left: float  # of that lease, in seconds
   unpublished_bytes: int  # of outputs
-
-
-class Outcome(concurrent.futures.Future[T]):
-  """The future result of a command or a read. It cannot be cancelled."""
-
-  def __init__(self, thread: threading.Thread, is_command: bool) -> None:
-    super().__init__()
-    self._thread, self._is_command = thread, is_command
-    self.set_running_or_notify_cancel()
-
-  def result(self, timeout: float | None = None) -> T:
-    """After Timeout the command still applies, so wait again rather than submit it again."""
-    if not self.done() and threading.current_thread() is self._thread:
-      raise UsageError("the machine's own thread cannot wait for a command or a read: use add_done_callback, or another thread")
-    try:
-      self.exception(timeout)
-    except TimeoutError:
-      error = timeout_error(timeout)
-      error.in_doubt = self._is_command
-      raise error from None
-    return super().result()
 
 
 class _Snapshot(io.RawIOBase):
@@ -178,7 +157,9 @@ class Machine(Resource, Generic[S]):
     A command with a `sender` applies only if its `sequence` is above that sender's earlier ones. Its result is bytes, and a repetition gets them too.
     Another command with the same sequence fails with Conflict.
     """
-    return block(self._submit(command, sender, sequence, timeout))
+    outcome, attempt = self._prepare_submit(command, sender, sequence)
+    self._pump.call(None, attempt, timeout, len(self._commands))
+    return outcome
 
   def read(self, function: Callable[[S], T], timeout: float | None = None) -> T:
     """Call the function with the state, once that has every command that any instance had applied before. It must not change the state."""
@@ -219,20 +200,20 @@ class Machine(Resource, Generic[S]):
       cause = self._end.exception() if self._end.done() else None
       raise _end_error(cause, False)
 
-  async def _submit(self, command: Data, sender: str | None, sequence: int, timeout: float | None) -> Outcome[Any]:
-    data, ticket, outcome = to_bytes(command), c_uint64(), Outcome[Any](self._thread, True)
-    raw = _native.Command(sizeof(_native.Command), data, len(data), None if sender is None else to_text("sender", sender),
-                          to_unsigned("sequence", sequence, 64))
+  def _prepare_submit(self, command: Data, sender: str | None, sequence: int) -> tuple[Outcome[Any], Callable[[], object]]:
+    """Returns the outcome, and an attempt for the pump."""
+    data, name = to_bytes(command), None if sender is None else to_text("sender", sender)
+    outcome: Outcome[Any] = Outcome(self._thread, True)
+    if sequence != 0:
+      to_unsigned("sequence", sequence, 64)
 
     def attempt() -> object:
+      if not self._commands:
+        self._pump.check_process()
       self._check_running()
-      code = self._library.quorate_machine_submit(self._handle.pointer, raw, 0, ticket)
-      if not code:
-        self._commands[ticket.value] = outcome
-      return code
+      return self._pump.calls.submit(self._handle.pointer.value, self._commands, outcome, data, name, sequence)
 
-    await self._pump.wait(None, attempt, timeout)
-    return outcome
+    return outcome, attempt
 
   def _read(self, function: Callable[[S], T]) -> Outcome[T]:
     outcome = Outcome[T](self._thread, False)
@@ -257,8 +238,7 @@ class Machine(Resource, Generic[S]):
   def _run(self) -> None:
     cause = None
     try:
-      while event := self._take_event():
-        self._handle_event(*event)
+      self._take_events()
     except BaseException as error:
       cause = None if self._is_stopping and isinstance(error, UsageError) else error
     if not self._has_changed_state:
@@ -266,72 +246,76 @@ class Machine(Resource, Generic[S]):
     if cause:
       place = f" at offset {self._context.offset}" if self._context else ""
       _logger.error("the state machine of log %r has ended%s: %s", self.log, place, cause, exc_info=None if isinstance(cause, Error) else cause)
-      self._end.set_exception(cause)
+      self._end._finish(None, cause)
     self._is_stopping = True
     with contextlib.suppress(Error):
       self._pump.call(self._handle, lambda: self._library.quorate_machine_leave(self._handle.pointer, 0), LEAVE_S)
     self._pump.release(self._handle)
     for outcome in [*self._commands.values(), *(outcome for _, outcome in self._reads)]:
-      outcome.set_exception(_end_error(cause, outcome._is_command))
+      outcome._finish(None, _end_error(cause, outcome._is_command))
     if not cause:
-      self._end.set_result(None)
+      self._end._finish(None, None)
 
-  def _take_event(self) -> tuple[_native.Event, bytes] | None:
-    """Returns None when the machine closes. The library's next call also finishes the previous event, whose outputs a close then publishes."""
-    taken: list[tuple[_native.Event, bytes]] = []
+  def _take_events(self) -> None:
+    """Returns when the machine closes. The library's next call also finishes the previous event, whose outputs a close then publishes."""
+    events: list[Any] = []
+    take = functools.partial(self._pump.calls.next_event, self._handle.pointer.value, events)
 
     def attempt() -> int:
-      pointer = POINTER(_native.Event)()
-      if self._is_stopping:
-        self._library.quorate_machine_leave(self._handle.pointer, 0)
-      code: int = self._library.quorate_machine_next(self._handle.pointer, 0, byref(pointer))
-      if not code and not self._is_stopping:
-        event = _native.Event.from_buffer_copy(pointer.contents)
-        taken.append((event, string_at(event.data, event.size_bytes) if event.size_bytes else b""))
-      return 0 if self._is_stopping else code
+      if not self._is_stopping:
+        return take()
+      self._library.quorate_machine_leave(self._handle.pointer, 0)
+      take()
+      events.clear()
+      return 0
 
-    self._pump.call(self._handle, attempt)
-    return taken[0] if taken else None
+    while True:
+      self._pump.call(self._handle, attempt)
+      if not events:
+        return
+      kind, code, data, ticket, offset, time_ns, epoch, wants_reply = events.pop()
+      if kind == APPLY or kind == TIMER:
+        self._apply(data if kind == APPLY else None, Context(self, offset, time_ns), ticket, wants_reply)
+      else:
+        self._handle_event(kind, error_of(code, data.decode(errors="replace"), kind == FAILED) if code else None, data, ticket, epoch)
 
-  def _handle_event(self, event: _native.Event, data: bytes) -> None:
-    error = error_of(event.error, data.decode(errors="replace"), event.kind == FAILED) if event.error else None
-    self._has_changed_state |= event.kind in (APPLY, TIMER, LOAD)
-    if event.kind in (APPLY, TIMER):
-      self._apply(event, data)
-    elif event.kind in (DUPLICATE, FAILED) and (outcome := self._commands.pop(event.ticket, None)):
-      outcome.set_exception(error) if error else outcome.set_result(data)
-    elif event.kind == SYNCED:
+  def _handle_event(self, kind: int, error: Error | None, data: bytes, ticket: int, epoch: int) -> None:
+    self._has_changed_state |= kind == LOAD
+    if kind in (DUPLICATE, FAILED) and (outcome := self._commands.pop(ticket, None)):
+      outcome._finish(data, error)
+    elif kind == SYNCED:
       self._run_read(*self._reads.popleft(), error)
-    elif event.kind in (SAVE, LOAD):
-      self._transfer(event.kind == SAVE)
-    elif event.kind == ELECTED:
-      self._notify("on_elected", event.epoch)
-    elif event.kind == DEPOSED:
+    elif kind in (SAVE, LOAD):
+      self._transfer(kind == SAVE)
+    elif kind == ELECTED:
+      self._notify("on_elected", epoch)
+    elif kind == DEPOSED:
       self._notify("on_deposed")
-    elif event.kind == WARNING:
+    elif kind == WARNING:
       _logger.warning("%s", error)
 
   def _notify(self, name: str, *arguments: object) -> Any:
     method = getattr(self._state, name, None)
     return method(*arguments) if method else None
 
-  def _apply(self, event: _native.Event, command: bytes) -> None:
-    self._context = Context(self, event.offset, event.time_ns)
-    result = self._state.apply(command, self._context) if event.kind == APPLY else self._notify("on_timer", self._context)
+  def _apply(self, command: bytes | None, context: Context, ticket: int, wants_reply: int) -> None:
+    """Without a command, run the timer."""
+    self._context, self._has_changed_state = context, True
+    result = self._notify("on_timer", context) if command is None else self._state.apply(command, context)
     self._context = None
     self._give_digest()
     error = None
-    if event.wants_reply and (result is None or isinstance(result, (str, bytes, bytearray, memoryview))):
+    if wants_reply and (result is None or isinstance(result, (str, bytes, bytearray, memoryview))):
       result = to_bytes(result or b"")
       with contextlib.suppress(ValueError):  # A duplicate then learns that the reply is lost.
         self._call("reply", result, len(result))
-    elif event.wants_reply:
+    elif wants_reply:
       error = TypeError(f"the command has applied, but apply has returned a {type(result).__name__}: with a sender, return bytes, a str or None")
-    if outcome := self._commands.pop(event.ticket, None):
-      outcome.set_exception(error) if error else outcome.set_result(result)
+    if outcome := self._commands.pop(ticket, None):
+      outcome._finish(result, error)
 
   def _give_digest(self) -> None:
-    if (digest := self._notify("digest")) is not None:
+    if (method := getattr(self._state, "digest", None)) and (digest := method()) is not None:
       if not isinstance(digest, int):
         raise TypeError(f"digest has returned a {type(digest).__name__}: return an int, such as int.from_bytes(hash)")
       self._call("digest", digest % (1 << 64))
@@ -340,9 +324,9 @@ class Machine(Resource, Generic[S]):
     try:
       if error:
         raise error
-      outcome.set_result(function(self._state))
+      outcome._finish(function(self._state), None)
     except Exception as failure:
-      outcome.set_exception(failure)
+      outcome._finish(None, failure)
 
   def _transfer(self, saves: bool) -> None:
     snapshot = _Snapshot(self)

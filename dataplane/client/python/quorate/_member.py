@@ -6,7 +6,6 @@ takes one record at a time from the library, so a handover waits for one record,
 
 from __future__ import annotations
 
-import collections
 import contextlib
 import logging
 import operator
@@ -40,7 +39,6 @@ class Member(Consumer):
     self._is_automatic = settings.get("commit") in (None, "auto")
     self._starts_at_end = settings.get("from") == "end"
     self._on_notice = on_notice
-    self._notices: collections.deque[Notice] = collections.deque()
     commit = "explicit" if self._is_automatic else settings["commit"]
     super().__init__(client, pump, log, {**settings, "commit": commit, "notices": on_notice is not None})
 
@@ -105,7 +103,8 @@ class Member(Consumer):
 
   def _next_notice(self) -> Notice | None:
     with contextlib.suppress(IndexError):
-      return self._notices.popleft()
+      flags, partition, offset = self._notices.pop(0)
+      return Notice(_native.NOTICES[flags], partition, offset)
     return None
 
   # The rest runs under the pump's lock.
@@ -116,21 +115,20 @@ class Member(Consumer):
     return 0 if code == AGAIN and not self._starts_at_end and self._library.quorate_consumer_partitions(self._consumer) else code
 
   def _mark(self, record: Record) -> int:
-    code: int = self._library.quorate_consumer_mark(self._consumer, record.partition, record.offset + (record.opaque_count or 1))
-    return code
+    return self._pump.calls.mark(self._consumer.value, record.partition, record.offset + (record.opaque_count or 1))
 
   def _mark_taken(self) -> None:
-    if self._is_automatic:
-      taken = self._batch[:len(self._batch) - operator.length_hint(self._ready)]
-      for record in {record.partition: record for record in taken}.values():
+    if self._is_automatic and (count := len(self._batch) - operator.length_hint(self._ready)):
+      taken = self._batch[:count]
+      for record in taken if count == 1 else {record.partition: record for record in taken}.values():
         self._mark(record)  # it fails for a lost partition, which commit and a notice report
-      self._batch = self._batch[len(taken):]
+      self._batch = self._batch[count:]
 
   def _join(self, transactor: object) -> int:
     """Add the offsets to the transactor's transaction. An abort makes the library return records again, even after the end."""
     if self._handle.closed or self._is_automatic:
       raise UsageError('a transaction needs an open member with commit="explicit"')
-    self._decode()
+    self._offer()
     if operator.length_hint(self._ready):
       raise UsageError("an interrupted call has left records in the member: take them with poll, and process them too")
     self._ended = False
@@ -140,12 +138,6 @@ class Member(Consumer):
   def _fill(self, most: int) -> int:
     self._mark_taken()
     return 0 if self._notices else super()._fill(most)
-
-  def _decode(self) -> None:
-    if self._fetched_count.value and self._fetched[0].flags in _native.NOTICES:
-      self._notices.extend([Notice(_native.NOTICES[raw.flags], raw.partition, raw.offset) for raw in self._fetched[:self._fetched_count.value]])
-      self._fetched_count.value = 0
-    super()._decode()
 
   def _leave(self) -> None:
     if self._handle.closed or self._library.quorate_consumer_leave(self._consumer, 0) != AGAIN:

@@ -5,37 +5,23 @@ from __future__ import annotations
 import ctypes
 import functools
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from ctypes import POINTER, c_bool, c_char_p, c_int, c_int32, c_size_t, c_uint32, c_uint64, c_void_p
 from datetime import UTC, datetime, timedelta
+from typing import Any, NamedTuple
 
 from ._errors import ConfigError, LibraryError, error_of
 
 Data = str | bytes | bytearray | memoryview
+Headers = Mapping[str, Data] | Iterable[tuple[str, Data]]
+Fields = tuple[bytes, bytes | None, tuple[tuple[bytes, bytes], ...], int, int]  # a record's value, key, headers, timestamp and partition, or -1
+Address = int | None  # of a handle
 Setting = str | int | os.PathLike[str] | Iterable[str | int] | None
 
-VERSION_NUMBER = 5000  # the oldest library that has the functions and structures below
-RECORD_PARTITION = 1
-RECORD_OPAQUE = 2
-RECORD_OFFSET = 4
+VERSION_NUMBER = 6000  # the oldest library that has the functions and structures below
 TRANSACTION_ID_BYTES = 48
 NOTICES = {0x100: "gained", 0x200: "revoked", 0x400: "lost"}  # by the flags of a record
 EPOCH = datetime.fromtimestamp(0, UTC)
-
-
-class Header(ctypes.Structure):
-  _fields_ = [("name", c_char_p), ("name_bytes", c_size_t), ("value", c_char_p), ("value_bytes", c_size_t)]
-
-
-class Record(ctypes.Structure):
-  _fields_ = [("size", c_size_t), ("value", c_char_p), ("value_bytes", c_size_t), ("key", c_char_p), ("key_bytes", c_size_t), ("headers", POINTER(Header)),
-              ("header_count", c_size_t), ("timestamp_ns", c_uint64), ("flags", c_uint32), ("partition", c_uint32), ("offset", c_uint64),
-              ("append_time_ns", c_uint64), ("count", c_uint64)]
-
-
-class Result(ctypes.Structure):
-  _fields_ = [("size", c_size_t), ("sequence", c_uint64), ("offset", c_uint64), ("partition", c_uint32), ("error", c_int32), ("in_doubt", c_uint64),
-              ("batch_left", c_uint64)]
 
 
 class Position(ctypes.Structure):
@@ -56,24 +42,12 @@ class Holder(ctypes.Structure):
   _fields_ = [("size", c_size_t), ("epoch", c_uint64), ("name", c_char_p), ("lease_ms", c_uint32)]
 
 
-class Command(ctypes.Structure):
-  _fields_ = [("size", c_size_t), ("data", c_char_p), ("size_bytes", c_size_t), ("sender", c_char_p), ("sequence", c_uint64)]
-
-
-class Event(ctypes.Structure):
-  _fields_ = [("size", c_size_t), ("kind", c_int32), ("error", c_int32), ("data", c_void_p), ("size_bytes", c_size_t), ("ticket", c_uint64),
-              ("offset", c_uint64), ("time_ns", c_uint64), ("epoch", c_uint64), ("wants_reply", c_bool)]
-
-
 class MachineStatus(ctypes.Structure):
   _fields_ = [("size", c_size_t), ("applied", c_uint64), ("end", c_uint64), ("snapshot", c_uint64), ("epoch", c_uint64), ("left_ns", c_uint64),
               ("unpublished_bytes", c_uint64)]
 
 
 UNDECIDED_FN = ctypes.CFUNCTYPE(None, c_void_p, POINTER(Undecided))
-
-# The same layouts for struct.iter_unpack, which reads arrays several times faster than ctypes does.
-HEADER_FORMAT, RECORD_FORMAT, RESULT_FORMAT = "PNPN", "NPNPNPNQIIQQQ", "NQQIiQQ"
 
 # After "quorate_": the result, then the parameters.
 FUNCTIONS: dict[str, tuple[type | None, ...]] = {
@@ -88,30 +62,26 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "close": (None, c_void_p),
   "poll": (c_int, c_void_p, c_int),
   "fd": (c_int, c_void_p),
-  "next_timeout": (c_int, c_void_p),
+  "background_start": (c_int, c_void_p),
+  "background_plan": (c_int, c_void_p),
   "writer_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
   "writer_close": (None, c_void_p),
-  "writer_send_many": (c_int, c_void_p, POINTER(Record), c_size_t, c_int, POINTER(c_size_t)),
   "writer_fence": (c_int, c_void_p, c_uint32, c_int, POINTER(c_uint64), POINTER(c_uint64)),
   "writer_lift_fence": (c_int, c_void_p, c_uint32, c_int),
-  "writer_results": (c_int, c_void_p, c_void_p, c_size_t, c_int, POINTER(c_size_t)),
   "writer_resume": (None, c_void_p),
   "writer_partitions": (c_int, c_void_p, c_int, POINTER(c_uint32)),
   "consumer_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
   "consumer_close": (None, c_void_p),
   "consumer_ready": (c_int, c_void_p, c_int),
-  "consumer_fetch": (c_int, c_void_p, c_void_p, c_size_t, c_int, POINTER(c_size_t)),
   "consumer_log_id": (c_uint64, c_void_p),
   "consumer_partitions": (c_size_t, c_void_p),
   "consumer_position": (c_int, c_void_p, c_size_t, POINTER(Position)),
-  "consumer_mark": (c_int, c_void_p, c_uint32, c_uint64),
   "consumer_commit": (c_int, c_void_p, c_int),
   "consumer_leave": (c_int, c_void_p, c_int),
   "transactor_open": (c_int, c_void_p, c_void_p, c_void_p),
   "transactor_close": (None, c_void_p),
   "transactor_settle": (c_int, c_void_p, c_int),
   "transaction_begin": (c_int, c_void_p, c_int),
-  "transaction_send": (c_int, c_void_p, c_char_p, POINTER(Record), c_int),
   "transaction_expect": (c_int, c_void_p, c_char_p, c_uint32, c_uint64, c_int),
   "transaction_hold_fence": (c_int, c_void_p, c_char_p, c_uint32, c_uint64, c_int),
   "transaction_consume": (c_int, c_void_p, c_void_p),
@@ -136,10 +106,7 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "machine_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
   "machine_leave": (c_int, c_void_p, c_int),
   "machine_close": (None, c_void_p),
-  "machine_submit": (c_int, c_void_p, POINTER(Command), c_int, POINTER(c_uint64)),
   "machine_sync": (c_uint64, c_void_p),
-  "machine_next": (c_int, c_void_p, c_int, c_void_p),
-  "machine_emit": (c_int, c_void_p, c_char_p, POINTER(Record)),
   "machine_set_timer": (c_int, c_void_p, c_uint64),
   "machine_reply": (c_int, c_void_p, c_char_p, c_size_t),
   "machine_digest": (c_int, c_void_p, c_uint64),
@@ -153,6 +120,26 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
 _SLOW = ("connect_async", "poll", "close", "trim", "transaction_outcome", "transaction_state", "transaction_force", "transactions_undecided")
 
 
+class Calls(NamedTuple):
+  """The calls for each record, which native/calls.c has as built-in functions. Each takes the address of a handle, and returns the library's code."""
+
+  # Takes a dict, records, their deliveries, and the expected offset or -1. Adds the deliveries of the taken records to the dict, by sequence, and notifies.
+  send_records: Callable[[Address, dict[int, Any], tuple[Fields, ...], tuple[Any, ...], int], int]
+  # Takes that dict, the name of an attribute, another dict and a list. Removes each delivery that has a result from the first dict, and sets its attribute
+  # to (partition, offset, None or the arguments of error_of). Appends the delivery to the list if it has failed, or if it is a key of the second dict.
+  collect: Callable[[Address, dict[int, Any], str, dict[object, Any], list[Any]], int]
+  transaction_send: Callable[[Address, bytes, Fields], int]
+  emit: Callable[[Address, bytes, Fields], int]
+  # Takes a limit, the class Record, and two lists. Appends records to the first, and (flags, partition, offset) of notices to the second.
+  fetch: Callable[[Address, int, type, list[Any], list[tuple[int, int, int]]], int]
+  mark: Callable[[Address, int, int], int]
+  # Takes a dict, an outcome, a command, its sender and its sequence. Adds the outcome to the dict, by ticket.
+  submit: Callable[[Address, dict[int, Any], Any, bytes, bytes | None, int], int]
+  # Appends (kind, error, data, ticket, offset, time_ns, epoch, wants_reply) to the list.
+  next_event: Callable[[Address, list[Any]], int]
+  notify: Callable[[Address, int], int]
+
+
 @functools.cache
 def library() -> ctypes.CDLL:
   bundled = os.path.join(os.path.dirname(__file__), "libquorate.so.0")  # in a wheel of scripts/wheel
@@ -162,13 +149,23 @@ def library() -> ctypes.CDLL:
     quick, slow = ctypes.PyDLL(path), ctypes.CDLL(path)
   except OSError as error:
     raise LibraryError(f"cannot load libquorate ({error}): {advice}") from None
-  if not all(hasattr(quick, f"quorate_{name}") for name in ("version", *FUNCTIONS)) or quick.quorate_version() < VERSION_NUMBER:
+  if not all(hasattr(quick, f"quorate_{name}") for name in ("version", "python_function", *FUNCTIONS)) or quick.quorate_version() < VERSION_NUMBER:
     raise LibraryError(f"{path} is too old, or is not libquorate: {advice}")
   for name, (result, *parameters) in FUNCTIONS.items():
     function = getattr(slow if name in _SLOW else quick, f"quorate_{name}")
     function.restype, function.argtypes = result, parameters
     setattr(quick, f"quorate_{name}", function)
   return quick
+
+
+@functools.cache
+def calls() -> Calls:
+  find = library().quorate_python_function
+  find.restype, find.argtypes = ctypes.py_object, [c_char_p]
+  try:
+    return Calls(*(find(name.encode()) for name in Calls._fields))
+  except ValueError:  # from a NULL result
+    raise LibraryError("libquorate does not find CPython's functions in this process: use CPython, and load an embedded one with RTLD_GLOBAL") from None
 
 
 def library_version() -> str:
@@ -189,6 +186,15 @@ def to_bytes(data: Data) -> bytes:
   if isinstance(data, bytes):
     return data
   return data.encode() if isinstance(data, str) else memoryview(data).tobytes()  # bytes(5) would be five zeros
+
+
+def to_fields(value: Data, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None, partition: int = -1) -> Fields:
+  pairs: tuple[tuple[bytes, bytes], ...] = ()
+  if headers:
+    items = headers.items() if isinstance(headers, (dict, Mapping)) else headers  # The test for a dict is the faster one.
+    pairs = tuple([(name.encode("utf-8", "surrogateescape"), to_bytes(data)) for name, data in items])
+  return (value if type(value) is bytes else to_bytes(value), key if key is None or type(key) is bytes else to_bytes(key), pairs,
+          0 if timestamp is None else to_ns(timestamp), partition)
 
 
 def to_ns(time: datetime | int) -> int:

@@ -3,19 +3,18 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import logging
-import struct
 from collections.abc import Iterable, Mapping
-from ctypes import Array, byref, c_size_t, c_uint32, c_uint64, sizeof
+from ctypes import byref, c_uint32, c_uint64
 from datetime import datetime
 from typing import Any, NamedTuple, TypeVar
 
 from . import _native
 from ._errors import ConfigError, Error, NotFound, Timeout, UsageError, error_of
-from ._native import Data, Setting, to_bytes
+from ._native import Data, Fields, Headers, Setting, to_fields
 from ._pump import AGAIN, Handle, Pump, Resource, block, is_interruption
 
-Headers = Mapping[str, Data] | Iterable[tuple[str, Data]]
 Failure = tuple[int, str, bool, int]  # the arguments of error_of
 AnyDelivery = TypeVar("AnyDelivery", bound="Delivery")
 INTERRUPTED_FLUSH_S = 1.0
@@ -34,21 +33,6 @@ class Fence(NamedTuple):
 
   epoch: int
   end: int
-
-
-def _fill(record: _native.Record, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None) -> None:
-  record.size = sizeof(_native.Record)
-  record.value = value = to_bytes(value)
-  record.value_bytes = len(value)
-  if key is not None:
-    record.key = key = to_bytes(key)
-    record.key_bytes = len(key)
-  if headers:
-    pairs = [(name.encode("utf-8", "surrogateescape"), to_bytes(data)) for name, data in (headers.items() if isinstance(headers, Mapping) else headers)]
-    record.headers = (_native.Header * len(pairs))(*(_native.Header(name, len(name), data, len(data)) for name, data in pairs))
-    record.header_count = len(pairs)
-  if timestamp is not None:
-    record.timestamp_ns = _native.to_ns(timestamp)
 
 
 class Delivery:
@@ -90,11 +74,8 @@ class Producer(Resource):
     super().__init__(client, pump, pump.library.quorate_writer_close)
     self._writer = self._handle.pointer
     self._pending: dict[int, Delivery] = {}
-    self._sequence = 0  # of the next record
     self._failure: Failure | None = None  # since the last resume
     self._closing = False
-    self._results = (_native.Result * 1024)()
-    self._results[0].size = sizeof(_native.Result)
     self._partitions = c_uint32()
     pump.call(None, lambda: self._library.quorate_writer_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._writer)))
 
@@ -108,15 +89,15 @@ class Producer(Resource):
   def send(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
            partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue a record, waiting only if the buffer is full. A str becomes UTF-8. After an Error, the producer has not taken the record."""
-    return self._send(self._to_record(value, key, headers, timestamp, partition), 1, timeout, Delivery)
+    return self._send((to_fields(value, key, headers, timestamp, -1 if partition is None else self._checked(partition)),), (Delivery(self._pump),), -1, timeout)
 
   def send_at(self, offset: int, records: Iterable[Data | Mapping[str, Any]], *, partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue records that the log stores all from `offset` on, or not at all: then the delivery raises Conflict.
 
     A record is a value, or a dict with `value` and any of `key`, `headers` and `timestamp`. A log with several partitions needs `partition`.
     """
-    batch = self._to_batch(offset, records, partition)
-    return self._send(batch, len(batch), timeout, Delivery)
+    batch = self._to_batch(records, partition)
+    return self._send(batch, tuple(Delivery(self._pump) for _ in batch), _native.to_unsigned("offset", offset, 63), timeout)
 
   def fence(self, partition: int = 0, timeout: float | None = None) -> Fence:
     """Take the partition's fence. All other writers then get Fenced, until one of them takes or lifts the fence."""
@@ -197,46 +178,31 @@ class Producer(Resource):
     except Error as error:
       _warn("%s", error)
 
-  def _to_record(self, value: Data, key: Data | None, headers: Headers | None, timestamp: datetime | int | None, partition: int | None) -> _native.Record:
-    record = _native.Record()
-    _fill(record, value, key=key, headers=headers, timestamp=timestamp)
-    if partition is not None:
-      record.flags, record.partition = _native.RECORD_PARTITION, self._checked(partition)
-    return record
-
-  def _to_batch(self, offset: int, records: Iterable[Data | Mapping[str, Any]], partition: int | None) -> "Array[_native.Record]":
+  def _to_batch(self, records: Iterable[Data | Mapping[str, Any]], partition: int | None) -> tuple[Fields, ...]:
     if isinstance(records, (str, bytes, bytearray, memoryview, Mapping)) or not (listed := list(records)):
       raise ConfigError("records must be a list of at least one record")
-    batch = (_native.Record * len(listed))()
-    for record, given in zip(batch, listed):
-      _fill(record, **(given if isinstance(given, Mapping) else {"value": given}))
-    batch[0].flags, batch[0].offset = _native.RECORD_OFFSET, _native.to_unsigned("offset", offset, 63)
-    if partition is not None:
-      batch[0].flags, batch[0].partition = _native.RECORD_OFFSET | _native.RECORD_PARTITION, self._checked(partition)
-    return batch
+    number = -1 if partition is None else self._checked(partition)
+    return tuple(to_fields(**given, partition=number) if isinstance(given, Mapping) else to_fields(given, partition=number) for given in listed)
 
   def _checked(self, partition: int) -> int:
-    if not 0 <= partition < 1 << 32:  # ctypes would wrap it
+    if not 0 <= partition < 1 << 32:  # the library's number would wrap
       raise NotFound(f"log {self.log!r} has no partition {partition}: use 0 to {self.partitions - 1}")
     return partition
 
-  def _send(self, records: object, count: int, timeout: float | None, kind: type[AnyDelivery]) -> AnyDelivery:
+  def _send(self, records: tuple[Fields, ...], deliveries: tuple[AnyDelivery, ...], offset: int, timeout: float | None) -> AnyDelivery:
     """The library takes all these records or none. They share the first one's fate, so its delivery stands for all."""
-    deliveries = [kind(self._pump) for _ in range(count)]
-
-    def attempt() -> object:
-      if self._closing:
-        raise UsageError("the producer is closed: open a new one")
-      self._pump.chores.add(self._collect)  # this also keeps the producer alive while records are pending
-      taken, numbered = c_size_t(), dict(enumerate(deliveries, self._sequence))
+    pump = self._pump
+    try:  # This is a short form of Pump.call, which only the first record of a burst, a wait or an error needs.
+      pump._lock.acquire()
+      if self._pending and not (self._closing or pump._failure or pump._stopping or pump._in_call) and \
+         not pump.calls.send_records(self._writer.value, self._pending, records, deliveries, offset):
+        return deliveries[0]
+    finally:
       try:
-        return self._library.quorate_writer_send_many(self._writer, records, count, 0, taken)
-      finally:  # Ctrl-C may arrive just after the library took the records, and after any other call: so there is none here
-        if taken.value:
-          self._sequence += count
-          self._pending |= numbered
-
-    self._pump.call(self._handle, attempt, timeout)
+        pump._lock.release()
+      except RuntimeError:
+        pass
+    pump.call(self._handle, functools.partial(self._try_send, records, deliveries, offset), timeout)
     return deliveries[0]
 
   async def _wait(self, handle: Handle | None, timeout: float | None) -> None:
@@ -256,6 +222,13 @@ class Producer(Resource):
   def _count_partitions(self) -> object:
     return self._library.quorate_writer_partitions(self._writer, 0, self._partitions)
 
+  def _try_send(self, records: tuple[Fields, ...], deliveries: tuple[Delivery, ...], offset: int) -> int:
+    self._pump.check_process()
+    if self._closing:
+      raise UsageError("the producer is closed: open a new one")
+    self._pump.chores.add(self._collect)  # this also keeps the producer alive while records are pending
+    return self._pump.calls.send_records(self._writer.value, self._pending, records, deliveries, offset)
+
   def _release(self) -> None:
     if count := len(self._pending):
       self._failure = (AGAIN, f"the producer of log {self.log!r} closed before {count} records had a result: read the log to see whether it has them", True, 0)
@@ -267,18 +240,12 @@ class Producer(Resource):
 
   def _collect(self) -> None:
     """Pass the results to their deliveries. The pump's thread runs this after each poll, so Ctrl-C cannot interrupt it."""
-    count = c_size_t()
-    while self._pending and not self._library.quorate_writer_results(self._writer, self._results, len(self._results), 0, count) and count.value:
-      reason = ""
-      for _, sequence, offset, partition, error, in_doubt, _ in struct.iter_unpack(_native.RESULT_FORMAT, memoryview(self._results)[:count.value]):
-        failure = None
-        if error:
-          reason = reason or _native.reason()
-          failure = (error, reason, bool(in_doubt), offset)
-          if in_doubt or not self._failure:
-            self._failure = failure
-        delivery = self._pending.pop(sequence)
-        delivery._outcome = (partition, offset, failure)
-        self._pump.wake(delivery)
+    noted: list[Any] = []
+    if self._pending:
+      self._pump.calls.collect(self._writer.value, self._pending, "_outcome", self._pump.sleepers, noted)
+    for delivery in noted:
+      if (failure := delivery._outcome[2]) and (failure[2] or not self._failure):
+        self._failure = failure
+      self._pump.wake(delivery)
     if not self._pending:
       self._pump.chores.discard(self._collect)

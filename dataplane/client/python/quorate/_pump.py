@@ -20,10 +20,10 @@ import time
 import weakref
 from collections.abc import Callable, Coroutine, Mapping
 from ctypes import byref, c_void_p
-from typing import Any, Self, TypeVar
+from typing import Any, NoReturn, Self, TypeVar
 
 from ._errors import Code, Error, Timeout, UsageError, error_of
-from ._native import check, library, reason
+from ._native import calls, check, library, reason
 
 AGAIN = int(Code.AGAIN)
 STOP_S = 2.0  # the thread cannot end while a signal handler that closes the client holds the lock
@@ -92,11 +92,12 @@ class Resource:
 
 class Pump:
   def __init__(self, settings: Mapping[bytes, bytes], on_end: Callable[[], None] = lambda: None) -> None:
-    self.library = library()
+    self.library, self.calls = library(), calls()
     self.client = c_void_p()
     self.cluster = ""  # its name, once the client exists
     self.chores: set[Callable[[], None]] = set()  # the thread runs them after each poll
     self.pid = os.getpid()
+    self.sleepers: dict[object, dict[Any, None]] = {}  # futures of asyncio by cause, in the order of arrival; the cause None is any poll
     self._settings, self._on_end = settings, on_end
     self._lock = threading.RLock()  # a signal handler that calls the client must not wait for it
     self._waiters: list[threading.Lock] = []  # each poll releases them; Ctrl-C could break the wait of a Condition halfway
@@ -104,27 +105,48 @@ class Pump:
     self._stopping = False
     self._failure: Exception | None = None
     self._garbage: collections.deque[Handle] = collections.deque()
-    self._sleeps_until = 0.0  # 0: the thread will poll soon
-    self._bell, self._rope = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)
+    self._bell, self._rope = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)  # quorate_background_wake needs the lock, which finalizers must not take
     for end in (self._bell, self._rope):
       weakref.finalize(self, os.close, end).atexit = False  # not sooner: a finalizer may ring at any time
+    _pumps.add(self)
     self._thread = threading.Thread(target=self._run, args=(settings,), name="quorate", daemon=True)
     self._thread.start()
 
-  def call(self, handle: Handle | None, attempt: Callable[[], Any], timeout: float | None = None) -> None:
-    """Run `attempt` under the lock while `handle` is open, and again after each poll as long as it returns AGAIN. Raise any other error."""
-    self._check_process()
+  def call(self, handle: Handle | None, attempt: Callable[[], Any], timeout: float | None = None, unanswered: int = 0) -> None:
+    """Run `attempt` under the lock while `handle` is open, and again after each poll as long as it returns AGAIN. Raise any other error.
+
+    `unanswered` is the argument of quorate_background_notify.
+    """
     deadline = math.inf if timeout is None else time.monotonic() + timeout
     while True:
-      with self._lock:
-        if self._try(handle, attempt) != AGAIN:
-          return
+      try:
+        self._lock.acquire()  # In Python 3.14, Ctrl-C can end a `with` block before it begins, and leave the lock held.
+        if self._failure or self._stopping or self._in_call or (handle and handle.closed):
+          self._refuse(handle)
+        if address := self.client.value:
+          code = AGAIN
+          try:
+            self._in_call = True
+            code = attempt()
+          finally:
+            self._in_call = False
+            self.calls.notify(address, 0 if code else unanswered)
+          if not code:
+            return
+          if code != AGAIN:
+            check(code)
+        self.check_process()
         left = deadline - time.monotonic()
         if not left > 0:
           raise timeout_error(timeout)
         waiter = threading.Lock()
         waiter.acquire()
         self._waiters.append(waiter)
+      finally:
+        try:
+          self._lock.release()
+        except RuntimeError:  # Ctrl-C has ended the wait for the lock.
+          pass
       waiter.acquire(timeout=min(left, threading.TIMEOUT_MAX))
 
   async def wait(self, handle: Handle | None, attempt: Callable[[], Any], timeout: float | None = None, cause: object = None) -> None:
@@ -183,8 +205,8 @@ class Pump:
   async def close(self) -> None:
     self.stop(True)
 
-  def _check_process(self) -> None:
-    """Call this before taking the lock, which may be held for ever in a child process."""
+  def check_process(self) -> None:
+    """A fork by C code, as in uWSGI, runs no hook. This system call detects that too, but is too slow for each record."""
     if self.pid != os.getpid():
       raise UsageError("this client belongs to the parent process: create a new Client after fork()")
 
@@ -196,26 +218,13 @@ class Pump:
     while self._waiters:
       self._waiters.pop().release()
 
-  def _try(self, handle: Handle | None, attempt: Callable[[], Any]) -> Any:
+  def _refuse(self, handle: Handle | None) -> NoReturn:
+    self.check_process()
     if self._failure:
       raise self._failure
     if self._stopping or (handle and handle.closed):
       raise UsageError("this object or its client is closed: open a new one")
-    if self._in_call:
-      raise UsageError("a signal handler or a finalizer called the client during another call: set a flag or raise an exception there instead")
-    try:
-      self._in_call = True
-      code = attempt() if self.client else AGAIN
-      if code and code != AGAIN:
-        check(code)
-      return code
-    finally:
-      self._in_call = False
-      if self._sleeps_until and self.client:  # the call may have left something to send
-        wait_ms = self.library.quorate_next_timeout(self.client)
-        if wait_ms == 0 or 0 < wait_ms < (self._sleeps_until - time.monotonic()) * 1000 - 1:
-          self._ring()
-          self._sleeps_until = 0.0
+    raise UsageError("a signal handler or a finalizer called the client during another call: set a flag or raise an exception there instead")
 
   def _run(self, settings: Mapping[bytes, bytes]) -> None:
     signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - {signal.SIGSEGV, signal.SIGBUS, signal.SIGABRT})  # signals must wake the main thread
@@ -248,7 +257,9 @@ class Pump:
     finally:
       self.library.quorate_config_destroy(config)
     self.cluster = self.library.quorate_cluster_name(client).decode()
-    self.client.value = client.value
+    with self._lock:
+      self.client.value = client.value
+      check(self.library.quorate_background_start(client))
 
   def _turn(self) -> int:
     """Poll once. Returns how many milliseconds the thread may sleep; -1: no limit."""
@@ -261,6 +272,17 @@ class Pump:
       for chore in list(self.chores):
         chore()
       self._wake_callers()
-      wait_ms: int = self.library.quorate_next_timeout(self.client)
-      self._sleeps_until = math.inf if wait_ms < 0 else time.monotonic() + wait_ms / 1000
+      wait_ms: int = self.library.quorate_background_plan(self.client)
       return wait_ms
+
+
+_pumps: weakref.WeakSet[Pump] = weakref.WeakSet()
+
+
+def _stop_inherited() -> None:
+  """The child of a fork has no thread for these clients, and their locks may be held for ever."""
+  for pump in _pumps:
+    pump._lock, pump._stopping = threading.RLock(), True
+
+
+os.register_at_fork(after_in_child=_stop_inherited)

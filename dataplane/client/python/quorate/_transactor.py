@@ -17,9 +17,8 @@ from typing import Any, NamedTuple
 from . import _native
 from ._errors import Code, Error, UsageError, doubt_of, error_of
 from ._member import Member
-from ._native import Data, Setting, to_text, to_unsigned
+from ._native import Data, Headers, Setting, to_text, to_unsigned
 from ._postgres import Database
-from ._producer import Headers, _fill
 from ._pump import AGAIN, Pump, Resource, block
 
 SETTLE_S = 1.0
@@ -120,11 +119,8 @@ class Transaction:
   def send(self, log: str, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
            partition: int | None = None, timeout: float | None = None) -> None:
     """Add a record. Without a key or a partition, all records of this transaction for the log share one partition."""
-    record = _native.Record()
-    _fill(record, value, key=key, headers=headers, timestamp=timestamp)
-    if partition is not None:
-      record.flags, record.partition = _native.RECORD_PARTITION, to_unsigned("partition", partition, 32)
-    self._call(self._library.quorate_transaction_send, timeout, to_text("log", log), record, 0)
+    record = _native.to_fields(value, key, headers, timestamp, -1 if partition is None else to_unsigned("partition", partition, 32))
+    self._call(lambda pointer, name: self._pump.calls.transaction_send(pointer.value, name, record), timeout, to_text("log", log))
 
   def expect(self, log: str, partition: int, offset: int, timeout: float | None = None) -> None:
     """Commit only if the partition ends at `offset`, or else raise Conflict. Call this before the partition's first record."""

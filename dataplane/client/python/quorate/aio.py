@@ -24,15 +24,15 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any, Generic, Literal, Self, TypeVar, cast, overload
 
-from . import _client, _consumer, _election, _machine, _member, _producer, _transactor
+from . import _client, _consumer, _election, _machine, _member, _outcome, _producer, _transactor
 from ._consumer import Position, Record
 from ._election import Holder
 from ._errors import Timeout
 from ._loop import LoopPump
 from ._machine import MachineStatus, S
 from ._member import Notice
-from ._native import Data, Setting
-from ._producer import Fence, Headers, Stored
+from ._native import Data, Fields, Headers, Setting, to_fields, to_unsigned
+from ._producer import Fence, Stored
 from ._pump import T, is_interruption, time_left
 from ._transactor import Part, State, Undecided
 
@@ -116,20 +116,20 @@ class Producer(_Mirror[_producer.Producer]):
   async def send(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
                  partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue a record, waiting only if the buffer is full. Await the delivery for the record's place."""
-    record = self._inner._to_record(value, key, headers, timestamp, partition)
+    records = (to_fields(value, key, headers, timestamp, -1 if partition is None else self._inner._checked(partition)),)
     self._calls_left -= 1
     if self._calls_left >= 0 and not self._queue:  # the usual case avoids the cost of _send
       try:
-        return self._inner._send(record, 1, 0, Delivery)
+        return self._inner._send(records, (Delivery(self._pump),), -1, 0)
       except Timeout:
         pass
-    return await self._send(record, 1, timeout)
+    return await self._send(records, -1, timeout)
 
   async def send_at(self, offset: int, records: Iterable[Data | Mapping[str, Any]], *, partition: int | None = None,
                     timeout: float | None = None) -> Delivery:
-    batch = self._inner._to_batch(offset, records, partition)
+    batch = self._inner._to_batch(records, partition)
     self._calls_left -= 1
-    return await self._send(batch, len(batch), timeout)
+    return await self._send(batch, to_unsigned("offset", offset, 63), timeout)
 
   async def append(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
                    partition: int | None = None) -> Stored:
@@ -160,15 +160,15 @@ class Producer(_Mirror[_producer.Producer]):
     if not is_interruption(kind):
       await self.close()
 
-  async def _send(self, records: object, count: int, timeout: float | None) -> Delivery:
+  async def _send(self, records: tuple[Fields, ...], offset: int, timeout: float | None) -> Delivery:
     def attempt() -> Delivery:
       if next(iter(self._queue)) is not ticket and self._pump.is_open():
         raise Timeout
-      return self._inner._send(records, count, 0, Delivery)
+      return self._inner._send(records, deliveries, offset, 0)
 
     if self._calls_left < 0:
       await self._share_loop()
-    ticket = object()
+    ticket, deliveries = object(), tuple(Delivery(self._pump) for _ in records)
     self._queue[ticket] = None
     try:
       return await self._pump.repeat(attempt, timeout)
@@ -194,7 +194,7 @@ class Consumer(_Mirror[_consumer.Consumer]):
       await self._share_loop()
     inner = self._inner
     while True:
-      if self._pump.is_open(inner._handle):
+      if not (self._pump._stopping or inner._handle.closed):
         for record in inner._ready:
           return record
         if inner._ended:
@@ -348,7 +348,7 @@ class Election(_Mirror[_election.Election]):
 class Outcome(Generic[T]):
   """The future result of a command. Await it, any number of times. Cancelling that wait does not withdraw the command."""
 
-  def __init__(self, inner: _machine.Outcome[T], pump: LoopPump) -> None:
+  def __init__(self, inner: _outcome.Outcome[T], pump: LoopPump) -> None:
     self._inner, self._pump = inner, pump
     inner.add_done_callback(pump.wake_now)
 
@@ -384,7 +384,9 @@ class Machine(_Mirror[_machine.Machine[S]]):
     self._calls_left -= 1
     if self._calls_left < 0:
       await self._share_loop()
-    return Outcome(await self._inner._submit(command, sender, sequence, timeout), self._pump)
+    outcome, attempt = self._inner._prepare_submit(command, sender, sequence)
+    await self._pump.wait(None, attempt, timeout)
+    return Outcome(outcome, self._pump)
 
   async def read(self, function: Callable[[S], T], timeout: float | None = None) -> T:
     return await Outcome(self._inner._read(function), self._pump).result(timeout)

@@ -1,5 +1,6 @@
 """These tests need the cluster that tests/system/bindings.py starts and names in the environment."""
 
+import concurrent.futures
 import contextlib
 import ctypes
 import gc
@@ -8,6 +9,7 @@ import os
 import pathlib
 import pickle
 import random
+import select
 import signal
 import subprocess
 import sys
@@ -34,6 +36,16 @@ def values(consumer):
 
 def python(code, **environment):
   return subprocess.run([sys.executable, "-c", code], env={**os.environ, **environment}, capture_output=True, text=True, timeout=60)
+
+
+class Echo:
+  def apply(self, command, _):
+    return command
+
+  def save(self, _):
+    pass
+
+  load = save
 
 
 def has_stopped(pid):
@@ -480,7 +492,7 @@ class Test(unittest.TestCase):
 
   def test_interrupts_drop_no_record(self):
     def interrupt(frame, event, _):  # Python runs signal handlers when a function starts, and after a call
-      if event in ("call", "c_return") and frame.f_code.co_name in ("__next__", "poll", "_fill", "_decode") and next(countdown) == 0:
+      if event in ("call", "c_return") and frame.f_code.co_name in ("__next__", "poll", "_fill", "_offer") and next(countdown) == 0:
         raise KeyboardInterrupt
 
     with self.client.producer("demo") as producer:
@@ -495,6 +507,82 @@ class Test(unittest.TestCase):
       sys.setprofile(None)
       self.assertEqual(consumer.positions()[0].next, offsets[0] + len(got))
     self.assertEqual(got, offsets)
+
+  def test_an_interrupted_send_leaves_every_result_with_its_record(self):
+    def interrupt(frame, event, _):
+      if event in ("call", "c_return") and "quorate/_" in frame.f_code.co_filename and next(countdown) == 0:
+        raise KeyboardInterrupt
+
+    before, sent, chance = self.ends("orders"), {}, random.Random(1)
+    with self.client.producer("orders") as producer:
+      for number in range(3000):
+        countdown = itertools.count(-chance.randrange(40))
+        with contextlib.suppress(KeyboardInterrupt):
+          sys.setprofile(interrupt)
+          sent[b"%d" % number] = producer.send(b"%d" % number)
+        sys.setprofile(None)
+    got = [(record.value, (record.partition, record.offset)) for record in self.client.consumer("orders", offsets=before)]
+    self.assertTrue(0 < len(sent) < len(got) == len(dict(got)) < 3000, (len(sent), len(got)))
+    self.assertLessEqual({value: delivery.result(0) for value, delivery in sent.items()}.items(), dict(got).items())
+
+  def test_a_long_pipeline_leaves_without_a_wait(self):
+    producer, deadline = self.client.producer("orders"), time.monotonic() + PROMPT_S
+    for count in (1, 255, 257, 5000, 1):
+      deliveries = [producer.send("") for _ in range(count)]
+      while not all(delivery.done() for delivery in deliveries):
+        self.assertLess(time.monotonic(), deadline)
+        time.sleep(0.005)
+
+  def test_the_library_wakes_the_thread_only_for_work(self):
+    def is_ringing():
+      return bool(select.select([library.quorate_fd(client)], [], [], 0)[0])
+
+    pump = self.client._pump
+    library, client = pump.library, pump.client
+    with pump._lock:  # the test takes the place of the thread, and waits until the client is idle
+      deadline = time.monotonic() + 60
+      while library.quorate_poll(client, 10) or 0 <= library.quorate_background_plan(client) < PROMPT_S * 1000:
+        self.assertLess(time.monotonic(), deadline)
+      pump.calls.notify(client.value, 255)
+      self.assertFalse(is_ringing())
+      pump.calls.notify(client.value, 256)
+      self.assertTrue(is_ringing())
+      self.assertEqual(library.quorate_background_plan(client), 1)
+      pump.calls.notify(client.value, 257)
+      self.assertFalse(is_ringing())
+      self.assertEqual(library.quorate_background_plan(client), 1)
+      self.assertNotIn(library.quorate_background_plan(client), (0, 1))
+      library.quorate_background_wake(client)
+      self.assertTrue(is_ringing())
+
+  def test_records_and_commands_leave_no_objects_behind(self):
+    def work():
+      before = self.ends("orders")
+      with self.client.producer("orders") as producer, self.client.transactor() as transactor, transactor.transaction() as transaction:
+        for number in range(1000):
+          producer.send(b"value %d" % number, key=b"key %d" % number, headers={"name": b"text %d" % number}, timestamp=1000 + number)
+          transaction.send("orders", b"value %d" % number, headers={"name": b"text %d" % number})
+      records = list(self.client.consumer("orders", offsets=before))
+      self.assertEqual(len({*records, *map(tuple, records)}), 2000)
+      [machine.submit(b"command %d" % number) for number in range(1000)][-1].result(60)
+      del records
+      gc.collect()
+      return sys.getallocatedblocks()
+
+    with self.client.machine("echoes", Echo()) as machine:
+      blocks = [work() for _ in range(3)]
+    self.assertLess(blocks[2] - blocks[1], 500)
+
+  def test_an_outcome_is_a_future(self):
+    with self.client.machine("echoes", Echo()) as machine:
+      early, late, untouched = outcomes = [machine.submit(word) for word in ("early", "late", "untouched")]
+      early.add_done_callback((called := []).append)
+      self.assertFalse(early.cancel())
+      self.assertEqual(untouched.result(60), b"untouched")
+      late.add_done_callback(called.append)
+      self.assertEqual((called, late.exception(0), late.running()), ([early, late], None, False))
+      outcomes += [machine.submit(str(number)) for number in range(1000)]
+      self.assertEqual(concurrent.futures.wait(outcomes, 60).done, set(outcomes))
 
   def test_flush_and_exit_finish_while_threads_send(self):
     done = python(f"""if True:
@@ -584,21 +672,25 @@ class Test(unittest.TestCase):
       self.assertLess(time.monotonic(), deadline)
 
   def test_exit_flushes_and_fork_is_refused(self):
-    done = python(f"""if True:
-      import os, quorate, sys
-      producer = quorate.Client({ENDPOINTS!r}, {CLUSTER!r}).producer("demo")
-      producer.send("before")
-      if os.fork() == 0:
-        try:
-          producer.send("child")
-        except quorate.UsageError as error:
-          print(error)
-        sys.exit()
-      os.wait()
-      producer.send("after")""", PYTHONWARNINGS="ignore::DeprecationWarning")
-    self.assertEqual((done.returncode, done.stderr), (0, ""))
-    self.assertIn("after fork()", done.stdout)
-    self.assertEqual(values(self.client.consumer("demo", last=2)), [b"before", b"after"])
+    for fork, before in (("os.fork()", "send"), ("ctypes.PyDLL(None).fork()", "append")):  # the second one runs no hook, as in uWSGI
+      done = python(f"""if True:
+        import ctypes, os, quorate, sys
+        client = quorate.Client({ENDPOINTS!r}, {CLUSTER!r})
+        producer = client.producer("demo")
+        producer.{before}("before")
+        with client._pump._lock:
+          child = {fork}
+        if child == 0:
+          try:
+            producer.send("child")
+          except quorate.UsageError as error:
+            print(error)
+          sys.exit()
+        os.wait()
+        producer.send("after")""", PYTHONWARNINGS="ignore::DeprecationWarning")
+      self.assertEqual((done.returncode, done.stderr), (0, ""))
+      self.assertIn("after fork()", done.stdout)
+      self.assertEqual(values(self.client.consumer("demo", last=2)), [b"before", b"after"])
 
   def test_a_missing_or_wrong_library_is_named(self):
     for path, words in (("/nonexistent/libquorate.so", "cannot load libquorate"), ("libm.so.6", "too old")):

@@ -14,10 +14,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::ffi::{CStr, c_char, c_int};
-use std::fs::File;
 use std::future::poll_fn;
-use std::io::{self, Read, Write};
-use std::os::fd::{AsRawFd, FromRawFd};
 use std::sync::{Arc, Mutex};
 use std::task::{Poll, Waker};
 use std::thread::{self, JoinHandle};
@@ -32,10 +29,6 @@ use crate::{Error, Result, sys};
 
 /// How long a dropped handle may take to finish its work.
 pub(crate) const FINISH_LIMIT: Duration = Duration::from_secs(2);
-
-/// After so many plain sends between two turns, the thread sleeps for at most a millisecond, and
-/// further ones wait for that. Asking whether to wake it would cost as much as sending.
-const STREAM_RECORDS: usize = 64;
 
 /// An object that the library opens from a client.
 pub(crate) trait Object: 'static {
@@ -69,11 +62,8 @@ pub(crate) struct State {
     /// The thread wakes these after its next poll.
     wakers: Vec<Waker>,
     finishing: Vec<(Instant, Finishing)>,
-    /// `None` if the thread will poll soon.
-    sleeps_until: Option<Instant>,
-    /// Plain sends since the last turn.
-    streamed: usize,
-    is_streaming: bool,
+    /// An attempt that has queued a record sets this to the number of those before it.
+    pub unanswered: usize,
     /// Polling has failed, and the thread has ended.
     failure: Option<Error>,
     is_dropped: bool,
@@ -94,33 +84,22 @@ impl State {
         let mut finishing = mem::take(&mut self.finishing);
         finishing.retain_mut(|(deadline, finish)| !finish(self, now >= *deadline));
         self.finishing = finishing;
-        let deadlines = self.finishing.iter().map(|(deadline, _)| *deadline - now);
-        self.is_streaming = mem::take(&mut self.streamed) >= STREAM_RECORDS;
-        let nap = self.is_streaming.then_some(Duration::from_millis(1));
-        let sleep = deadlines.chain(nap).fold(self.next_timeout(), Duration::min);
-        self.sleeps_until = Some(now + sleep);
-        sleep.as_micros().div_ceil(1000) as c_int
-    }
-
-    fn next_timeout(&self) -> Duration {
         // SAFETY: Locked.
-        let ms = unsafe { sys::quorate_next_timeout(self.client.0) };
-        Duration::from_millis(ms.try_into().unwrap_or(3_600_000))
+        let planned_ms = unsafe { sys::quorate_background_plan(self.client.0) };
+        let left_ms = self.finishing.iter().map(|(deadline, _)| (*deadline - now).as_micros().div_ceil(1000) as c_int);
+        left_ms.chain((planned_ms >= 0).then_some(planned_ms)).min().unwrap_or(-1)
     }
 
-    /// Returns true if the thread must wake, to send the record or to shorten its sleep.
+    /// Wakes the thread if a call has left work for it. `unanswered` requests precede that work.
     #[inline]
-    fn note_plain_send(&mut self) -> bool {
-        self.streamed += 1;
-        !self.is_streaming && (self.streamed == STREAM_RECORDS || self.is_overslept())
+    fn notify(&mut self, unanswered: usize) {
+        // SAFETY: Locked.
+        unsafe { sys::quorate_background_notify(self.client.0, unanswered as u64) }
     }
 
-    /// True if a call has left work that cannot wait for the end of the thread's sleep.
-    fn is_overslept(&self) -> bool {
-        self.sleeps_until.is_some_and(|until| {
-            let timeout = self.next_timeout(); // rounded up to a millisecond
-            timeout.is_zero() || Instant::now() + timeout + Duration::from_millis(1) < until
-        })
+    fn wake(&mut self) {
+        // SAFETY: Locked.
+        unsafe { sys::quorate_background_wake(self.client.0) }
     }
 }
 
@@ -131,47 +110,21 @@ impl Drop for State {
     }
 }
 
-struct Shared {
-    state: Mutex<State>,
-    /// An eventfd that ends the thread's sleep.
-    bell: File,
-}
-
-impl Shared {
-    /// Runs `step` under the lock, and then wakes the thread if it sleeps and `is_due` says so.
-    #[inline]
-    fn locked<R>(&self, step: impl FnOnce(&mut State) -> R, is_due: impl FnOnce(&mut State, &R) -> bool) -> R {
-        let mut state = lock(&self.state);
-        let result = step(&mut state);
-        let rings = is_due(&mut state, &result) && state.sleeps_until.take().is_some();
+/// The body of the polling thread.
+fn run(shared: &Mutex<State>) {
+    let mut wakers = Vec::new();
+    loop {
+        let mut state = lock(shared);
+        let (timeout_ms, client) = (state.turn(), state.client.0);
+        let ends = state.failure.is_some() || state.is_dropped && state.finishing.is_empty();
+        mem::swap(&mut wakers, &mut state.wakers);
         drop(state);
-        if rings {
-            _ = (&self.bell).write(&1u64.to_ne_bytes()); // fails only if the counter overflows
+        wakers.drain(..).for_each(Waker::wake);
+        if ends {
+            return;
         }
-        result
-    }
-
-    fn run(&self) {
-        // SAFETY: Locked, until the end of the statement.
-        let client_fd = unsafe { sys::quorate_fd(lock(&self.state).client.0) };
-        let mut wakers = Vec::new();
-        loop {
-            let mut state = lock(&self.state);
-            let timeout_ms = state.turn();
-            let ends = state.failure.is_some() || state.is_dropped && state.finishing.is_empty();
-            mem::swap(&mut wakers, &mut state.wakers);
-            drop(state);
-            wakers.drain(..).for_each(Waker::wake);
-            if ends {
-                return;
-            }
-            let mut fds =
-                [client_fd, self.bell.as_raw_fd()].map(|fd| sys::pollfd { fd, events: sys::POLLIN, revents: 0 });
-            // SAFETY: The array has two elements. A signal only causes an early turn.
-            if unsafe { sys::poll(fds.as_mut_ptr(), 2, timeout_ms) } > 0 && fds[1].revents != 0 {
-                _ = (&self.bell).read(&mut [0; 8]);
-            }
-        }
+        // SAFETY: This call needs no lock, and `shared` keeps the client open.
+        unsafe { sys::quorate_background_sleep(client, timeout_ms) }
     }
 }
 
@@ -202,7 +155,7 @@ impl Drop for Worker {
 
 /// A client and its handles share this. Its drop ends the thread.
 pub(crate) struct Connection {
-    shared: Arc<Shared>,
+    shared: Arc<Mutex<State>>,
     _thread: Worker,
 }
 
@@ -211,31 +164,26 @@ impl Connection {
         let connection = aside(move || Self::start(&settings)).await?;
         // SAFETY: Locked.
         let connected = |state: &mut State| progress(unsafe { sys::quorate_connect_wait(state.client.0, 0) });
-        connection.retry(false, connected).await?;
+        connection.retry(connected).await?;
         Ok(connection)
     }
 
     /// Blocks if a control daemon must first name the nodes.
     fn start(settings: &Settings) -> Result<Self> {
-        let bell = match sys::eventfd(0, sys::EFD_CLOEXEC) {
-            -1 => return Err(io::Error::last_os_error().into()),
-            // SAFETY: The descriptor is new, so nothing else owns it.
-            fd => unsafe { File::from_raw_fd(fd) },
-        };
         let state = State {
             client: connect(settings)?,
             trackers: BTreeMap::new(),
             wakers: Vec::new(),
             finishing: Vec::new(),
-            sleeps_until: None,
-            streamed: 0,
-            is_streaming: false,
+            unanswered: 0,
             failure: None,
             is_dropped: false,
         };
-        let shared = Arc::new(Shared { state: Mutex::new(state), bell });
+        // SAFETY: No other thread knows the client yet.
+        check(unsafe { sys::quorate_background_start(state.client.0) })?;
+        let shared = Arc::new(Mutex::new(state));
         let polled = shared.clone();
-        Ok(Self { shared, _thread: Worker::spawn("quorate", move || polled.run())? })
+        Ok(Self { shared, _thread: Worker::spawn("quorate", move || run(&polled))? })
     }
 
     pub fn cluster(&self) -> String {
@@ -245,40 +193,43 @@ impl Connection {
 
     /// Runs `step` under the lock.
     pub fn with<R>(&self, step: impl FnOnce(*mut sys::quorate_client) -> R) -> R {
-        self.shared.locked(|state| step(state.client.0), |state, _| state.is_overslept())
+        self.locked(|state| step(state.client.0))
+    }
+
+    fn locked<R>(&self, step: impl FnOnce(&mut State) -> R) -> R {
+        let mut state = lock(&self.shared);
+        let result = step(&mut state);
+        state.notify(0);
+        result
     }
 
     /// Wakes all futures that wait for a poll.
     pub fn wake_all(&self) {
-        self.shared.locked(|_| (), |_, _| true);
+        lock(&self.shared).wake();
     }
 
-    fn retry<R>(
-        &self,
-        is_plain_send: bool,
-        mut attempt: impl FnMut(&mut State) -> Poll<Result<R>>,
-    ) -> impl Future<Output = Result<R>> {
+    fn retry<R>(&self, mut attempt: impl FnMut(&mut State) -> Poll<Result<R>>) -> impl Future<Output = Result<R>> {
         poll_fn(move |context| {
-            let step = |state: &mut State| {
-                if let Some(failure) = &state.failure {
-                    return Poll::Ready(Err(failure.clone()));
-                }
-                let (result, waker) = (attempt(state), context.waker());
-                if result.is_pending() && !state.wakers.last().is_some_and(|w| w.will_wake(waker)) {
-                    state.wakers.push(waker.clone());
-                }
-                result
-            };
-            self.shared.locked(step, |state, result| {
-                if is_plain_send && result.is_ready() { state.note_plain_send() } else { state.is_overslept() }
-            })
+            let state = &mut *lock(&self.shared);
+            if let Some(failure) = &state.failure {
+                return Poll::Ready(Err(failure.clone()));
+            }
+            let (result, waker) = (attempt(state), context.waker());
+            if result.is_pending() && !state.wakers.last().is_some_and(|w| w.will_wake(waker)) {
+                state.wakers.push(waker.clone());
+            }
+            let unanswered = mem::take(&mut state.unanswered);
+            state.notify(unanswered);
+            result
         })
     }
 }
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        self.shared.locked(|state| state.is_dropped = true, |_, _| true);
+        let mut state = lock(&self.shared);
+        state.is_dropped = true;
+        state.wake();
     }
 }
 
@@ -333,24 +284,15 @@ impl<T: Object> Handle<T> {
 
     /// Runs `step` under the lock.
     pub fn with<R>(&self, step: impl FnOnce(*mut T, &mut State) -> R) -> R {
-        self.connection.shared.locked(|state| step(self.object.0, state), |state, _| state.is_overslept())
+        self.connection.locked(|state| step(self.object.0, state))
     }
 
     /// Runs `attempt` under the lock, and again after each poll until it is ready.
     pub fn retry<R>(
         &self,
-        attempt: impl FnMut(*mut T, &mut State) -> Poll<Result<R>>,
-    ) -> impl Future<Output = Result<R>> {
-        self.retry_send(false, attempt)
-    }
-
-    /// As `retry`. A send is plain if nobody awaits its result: see `STREAM_RECORDS`.
-    pub fn retry_send<R>(
-        &self,
-        is_plain: bool,
         mut attempt: impl FnMut(*mut T, &mut State) -> Poll<Result<R>>,
     ) -> impl Future<Output = Result<R>> {
-        self.connection.retry(is_plain, move |state| attempt(self.object.0, state))
+        self.connection.retry(move |state| attempt(self.object.0, state))
     }
 
     /// As `retry`, for an attempt that is one call of the library.
@@ -386,7 +328,9 @@ impl<T: Object> Drop for Handle<T> {
             true
         });
         let deadline = Instant::now() + self.finish_limit;
-        self.connection.shared.locked(|state| state.finishing.push((deadline, finish)), |_, _| true);
+        let mut state = lock(&self.connection.shared);
+        state.finishing.push((deadline, finish));
+        state.wake();
     }
 }
 

@@ -117,10 +117,13 @@ impl Producer {
     }
 
     fn take(&self, message: &Message<'_>, promise: Option<&Promise<Stored>>) -> impl Future<Output = Result<()>> {
-        self.0.retry_send(promise.is_none(), move |writer, state| {
+        self.0.retry(move |writer, state| {
             // SAFETY: Locked. The message borrows what it points to.
             ready!(progress(unsafe { sys::quorate_writer_send(writer, message.raw(), 0, ptr::null_mut()) }))?;
-            tracker(state, writer).push(promise);
+            let tracker = tracker(state, writer);
+            let unanswered = tracker.slots.len();
+            tracker.push(promise);
+            state.unanswered = if promise.is_none() { unanswered } else { 0 }; // A task may await a promise at once.
             Poll::Ready(Ok(()))
         })
     }

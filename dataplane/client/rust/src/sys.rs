@@ -2,7 +2,7 @@
 //! file to a C compiler, so keep to the forms that it has.
 #![allow(non_camel_case_types)]
 
-use std::ffi::{c_char, c_int, c_short, c_uint, c_ulong, c_void};
+use std::ffi::{c_char, c_int, c_void};
 
 pub const QUORATE_OK: c_int = 0;
 pub const QUORATE_AGAIN: c_int = 5;
@@ -27,8 +27,6 @@ pub const QUORATE_NOTICE_REVOKED: u32 = 0x200;
 pub const QUORATE_NOTICE_LOST: u32 = 0x400;
 pub const QUORATE_TRANSACTION_ID_BYTES: usize = 48;
 pub const QUORATE_UNKNOWN_OFFSET: u64 = 0xffff_ffff_ffff_ffff;
-pub const EFD_CLOEXEC: c_int = 0x80000;
-pub const POLLIN: c_short = 1;
 
 macro_rules! opaque {
     ($($name:ident),*) => {$(
@@ -96,18 +94,8 @@ pub struct quorate_header {
     pub value_bytes: usize,
 }
 
-#[repr(C)]
-pub struct pollfd {
-    pub fd: c_int,
-    pub events: c_short,
-    pub revents: c_short,
-}
-
 #[rustfmt::skip] // one line for each function
 unsafe extern "C" {
-    pub safe fn eventfd(count: c_uint, flags: c_int) -> c_int;
-    pub fn poll(fds: *mut pollfd, count: c_ulong, timeout_ms: c_int) -> c_int;
-
     pub fn quorate_reason() -> *const c_char;
     pub fn quorate_config_create(ret_config: *mut *mut quorate_config) -> c_int;
     pub fn quorate_config_set(config: *mut quorate_config, name: *const c_char, value: *const c_char) -> c_int;
@@ -117,8 +105,11 @@ unsafe extern "C" {
     pub fn quorate_cluster_name(client: *const quorate_client) -> *const c_char;
     pub fn quorate_close(client: *mut quorate_client);
     pub fn quorate_poll(client: *mut quorate_client, timeout_ms: c_int) -> c_int;
-    pub fn quorate_fd(client: *const quorate_client) -> c_int;
-    pub fn quorate_next_timeout(client: *const quorate_client) -> c_int;
+    pub fn quorate_background_start(client: *mut quorate_client) -> c_int;
+    pub fn quorate_background_plan(client: *mut quorate_client) -> c_int;
+    pub fn quorate_background_sleep(client: *const quorate_client, timeout_ms: c_int);
+    pub fn quorate_background_wake(client: *mut quorate_client);
+    pub fn quorate_background_notify(client: *mut quorate_client, unanswered: u64);
     pub fn quorate_trim_async(client: *mut quorate_client, log: *const c_char, partition: u32, before: u64, ret_query: *mut *mut quorate_query) -> c_int;
     pub fn quorate_trim_wait(query: *mut quorate_query, timeout_ms: c_int) -> c_int;
     pub fn quorate_query_close(query: *mut quorate_query);

@@ -1,20 +1,14 @@
 /*
- * The native methods of quorate.Native. The shim has no state, and never waits inside libquorate.
+ * The native methods of quorate.Native. The shim has no state, and only the poller waits in it.
  * Pointers arrive as jlong, and Java lays out the structs. javac generates quorate_Native.h, so the
  * compiler checks each signature against both Java and the library.
  */
-#include <poll.h>
 #include <quorate_Native.h>
+#include <quorate_background.h>
 #include <quorate_elections.h>
 #include <quorate_machines.h>
 #include <quorate_transactions.h>
 #include <string.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
-
-#if QUORATE_VERSION_NUMBER < 5000
-#error "the Java binding needs libquorate-dev 0.5.0 or later"
-#endif
 
 #define P(address) ((void *)(intptr_t)(address))
 #define NATIVE(type, name, ...)                                                                    \
@@ -32,16 +26,6 @@
 		(void)(call);                                                                      \
 	}
 
-/* A signal only causes an early poll. */
-NATIVE(void, sleep, jint fd, jint bell, jint timeout_ms)
-{
-	struct pollfd fds[] = {{.fd = fd, .events = POLLIN}, {.fd = bell, .events = POLLIN}};
-	eventfd_t rings;
-
-	if (poll(fds, 2, timeout_ms) > 0 && fds[1].revents != 0)
-		(void)eventfd_read(bell, &rings);
-}
-
 NATIVE(jint, machineNext, jlong machine, jlong ret_event)
 {
 	const struct quorate_event *event;
@@ -57,9 +41,6 @@ NATIVE(jint, machineNext, jlong machine, jlong ret_event)
 LONG(address, (*env)->GetDirectBufferAddress(env, buffer), jobject buffer)
 VOID(copy, (*env)->SetByteArrayRegion(env, to, at, size, P(from)), jlong from, jbyteArray to, jint at, jint size)
 INT(length, strlen(P(text)), jlong text)
-INT(bellOpen, eventfd(0, EFD_CLOEXEC))
-VOID(bellRing, eventfd_write(bell, 1), jint bell)
-VOID(bellClose, close(bell), jint bell)
 
 INT(version, quorate_version())
 LONG(reason, quorate_reason())
@@ -71,8 +52,11 @@ INT(connectWait, quorate_connect_wait(P(h), 0), jlong h)
 LONG(clusterName, quorate_cluster_name(P(h)), jlong h)
 VOID(close, quorate_close(P(h)), jlong h)
 INT(poll, quorate_poll(P(h), 0), jlong h)
-INT(fd, quorate_fd(P(h)), jlong h)
-INT(nextTimeout, quorate_next_timeout(P(h)), jlong h)
+INT(backgroundStart, quorate_background_start(P(h)), jlong h)
+INT(backgroundPlan, quorate_background_plan(P(h)), jlong h)
+VOID(backgroundSleep, quorate_background_sleep(P(h), timeout_ms), jlong h, jint timeout_ms)
+VOID(backgroundWake, quorate_background_wake(P(h)), jlong h)
+VOID(backgroundNotify, quorate_background_notify(P(h), unanswered), jlong h, jlong unanswered)
 INT(trimAsync, quorate_trim_async(P(h), P(log), partition, before, P(out)), jlong h, jlong log, jint partition, jlong before, jlong out)
 INT(trimWait, quorate_trim_wait(P(h), 0), jlong h)
 VOID(queryClose, quorate_query_close(P(h)), jlong h)

@@ -18,7 +18,7 @@ final class Native {
   static final int TRANSACTION_COMMITTED = 2, TRANSACTION_ABORTED = 3;
   static final int EVENT_APPLY = 1, EVENT_TIMER = 2, EVENT_DUPLICATE = 3, EVENT_FAILED = 4, EVENT_SYNCED = 5;
   static final int EVENT_SAVE = 6, EVENT_LOAD = 7, EVENT_ELECTED = 8, EVENT_DEPOSED = 9, EVENT_WARNING = 10;
-  private static final int OLDEST_VERSION = 5000;
+  private static final int OLDEST_VERSION = 6000;
 
   private static boolean loaded;
 
@@ -77,7 +77,7 @@ final class Native {
       loadShim();
     } catch (IOException | UnsatisfiedLinkError e) {
       throw new QuorateException(ErrorCode.UNSUPPORTED, "cannot load libquorate (" + e.getMessage()
-          + "): install libquorate0 0.5.0 or later, or set QUORATE_LIBRARY to its file; java.io.tmpdir must allow"
+          + "): install libquorate0 0.6.0 or later, or set QUORATE_LIBRARY to its file; java.io.tmpdir must allow"
           + " executable files", false, e);
     } catch (IllegalCallerException e) {
       Module module = Native.class.getModule();
@@ -87,7 +87,7 @@ final class Native {
     int found = version();
     if (found < OLDEST_VERSION) {
       throw new QuorateException(ErrorCode.UNSUPPORTED, "libquorate " + found / 1000000 + "." + found / 1000 % 1000
-          + "." + found % 1000 + " is too old: install libquorate0 0.5.0 or later", false, null);
+          + "." + found % 1000 + " is too old: install libquorate0 0.6.0 or later", false, null);
     }
     loaded = true;
   }
@@ -130,10 +130,6 @@ final class Native {
   static native long address(ByteBuffer buffer);
   static native void copy(long from, byte[] to, int at, int size);
   static native int length(long text);
-  static native int bellOpen();
-  static native void bellRing(int bell);
-  static native void bellClose(int bell);
-  static native void sleep(int fd, int bell, int timeoutMs);
 
   static native int version();
   static native long reason();
@@ -145,8 +141,11 @@ final class Native {
   static native long clusterName(long handle);
   static native void close(long handle);
   static native int poll(long handle);
-  static native int fd(long handle);
-  static native int nextTimeout(long handle);
+  static native int backgroundStart(long handle);
+  static native int backgroundPlan(long handle);
+  static native void backgroundSleep(long handle, int timeoutMs);
+  static native void backgroundWake(long handle);
+  static native void backgroundNotify(long handle, long unanswered);
   static native int trimAsync(long handle, long log, int partition, long before, long out);
   static native int trimWait(long handle);
   static native void queryClose(long handle);

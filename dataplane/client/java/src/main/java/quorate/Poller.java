@@ -23,7 +23,6 @@ final class Poller {
   static final Executor POOL = Executors.newCachedThreadPool(
       Thread.ofPlatform().daemon().name("quorate-futures").factory());
   private static final int SLEEP_MAX_MS = 50; // so that the workers are watched
-  private static final int PIPELINE_MIN = 256;
 
   final Arena arena = new Arena();
   /** Memory for the outputs of one native call. */
@@ -35,11 +34,7 @@ final class Poller {
   final List<BooleanSupplier> watches = new ArrayList<>();
 
   private final long client;
-  private final int bell;
-  private boolean asleep;
-  private boolean pipelined; // a send since the last turn had a long pipeline
-  private boolean napping; // therefore this sleep lasts at most a millisecond
-  private long wakeNanos;
+  private boolean turning; // the thread is in the middle of its poll
   private RuntimeException stopped;
 
   Poller(Map<String, ?> settings) {
@@ -52,10 +47,11 @@ final class Poller {
       Native.configDestroy(config);
     }
     client = out.getLong(0);
-    bell = Native.bellOpen();
-    if (bell < 0) {
+    try {
+      Native.check(Native.backgroundStart(client));
+    } catch (QuorateException e) {
       Native.close(client);
-      throw new QuorateException(ErrorCode.IO, "cannot create an eventfd: raise the limit of open files", false, null);
+      throw e;
     }
     Thread.ofPlatform().daemon().name("quorate-poller").start(this::run);
   }
@@ -75,40 +71,28 @@ final class Poller {
 
   private void run() {
     try {
-      int fd;
-      synchronized (this) {
-        fd = Native.fd(client);
-      }
       for (int timeoutMs = turn(); timeoutMs >= 0; timeoutMs = turn()) {
-        Native.sleep(fd, bell, timeoutMs);
+        Native.backgroundSleep(client, timeoutMs);
       }
     } catch (RuntimeException | Error e) {
       stop(QuorateException.from(e, false));
     } finally {
       synchronized (this) {
         Native.close(client);
-        Native.bellClose(bell);
       }
     }
   }
 
   /** Returns for how many milliseconds the thread may sleep, or -1 if it must end. */
   private synchronized int turn() {
-    asleep = false;
+    turning = true;
     poll();
+    turning = false;
     if (stopped != null) {
       return -1;
     }
-    napping = pipelined;
-    pipelined = false;
-    int limitMs = napping ? 1 : SLEEP_MAX_MS;
-    int timeoutMs = Native.nextTimeout(client);
-    if (timeoutMs < 0 || timeoutMs > limitMs) {
-      timeoutMs = limitMs;
-    }
-    asleep = timeoutMs > 0;
-    wakeNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(timeoutMs);
-    return timeoutMs;
+    int timeoutMs = Native.backgroundPlan(client);
+    return timeoutMs < 0 ? SLEEP_MAX_MS : Math.min(timeoutMs, SLEEP_MAX_MS);
   }
 
   private void poll() {
@@ -132,39 +116,20 @@ final class Poller {
     notifyAll();
   }
 
-  /**
-   * Sends what a call has queued, behind so many unanswered requests. A lone request leaves from this thread, and
-   * others when the poller has woken. In a long pipeline they wait for the next answer, for any wait, or for a
-   * millisecond, because waking the poller for a few records would keep it contending for the lock.
-   */
+  /** Sends what a call has queued, behind so many unanswered requests. A lone request leaves from this thread. */
   void send(long unanswered) {
-    if (unanswered >= PIPELINE_MIN) {
-      pipelined = true;
-      if (!napping) {
-        wake();
-      }
-      return;
-    }
-    if (unanswered == 0 && asleep) {
+    if (unanswered == 0 && !turning) {
       poll();
     }
-    wakeIfDue();
+    if (stopped == null) {
+      Native.backgroundNotify(client, unanswered);
+    }
   }
 
   /** Wakes the thread if a call has left something to do before its sleep ends. */
   void wakeIfDue() {
-    if (asleep) {
-      int timeoutMs = Native.nextTimeout(client);
-      if (timeoutMs == 0 || timeoutMs > 0 && (timeoutMs + 1) * 1_000_000L < wakeNanos - System.nanoTime()) {
-        wake();
-      }
-    }
-  }
-
-  private void wake() {
-    if (asleep) {
-      asleep = false;
-      Native.bellRing(bell);
+    if (stopped == null) {
+      Native.backgroundNotify(client, 0);
     }
   }
 
@@ -215,7 +180,7 @@ final class Poller {
   synchronized void stop(RuntimeException cause) {
     if (stopped == null) {
       stopped = cause;
-      wake();
+      Native.backgroundWake(client);
       announce();
     }
   }
