@@ -27,6 +27,7 @@ struct dp_resolution {
 	struct dp_client *client;
 	struct wire_undecided_part part; /* that caused it; for a verdict alone, only `id` */
 	bool stops_at_verdict;
+	bool is_awaited;  /* a producer waits for the marks */
 	qr_ns timeout_ns; /* of each question */
 
 	enum dp_resolution_phase phase;

@@ -7,8 +7,8 @@
 
 #include "dataplane/client/protocol/internal.h"
 
-#define QUESTIONS_MAX 8u /* of one resolution at once */
-#define WIDE_QUESTIONS_MAX 64u
+#define OWN_QUESTIONS 8u /* that any resolution may have under way */
+#define SHARED_QUESTIONS (DP_CLIENT_REQUESTS_MAX * 3 / 8) /* a core confirms only 64 at once */
 #define RETRY_NS 1000000u
 #define ROUND_NS 50000000u
 #define STEP_NS 2000000000u /* then the resolver turns to other transactions for a while */
@@ -156,13 +156,29 @@ static enum qr_error ask_next(struct dp_resolution *resolution)
 	return dp_client_ask_step(resolution->client, &question, &step);
 }
 
+/**
+ * A resolution that is wide, or that a producer waits for, asks more while its client has few other
+ * questions. So stuck resolutions together hold at most SHARED_QUESTIONS beyond their own.
+ */
+static bool may_ask(const struct dp_resolution *resolution)
+{
+	const struct dp_client *client = resolution->client;
+	uint32_t count = 0;
+
+	if (resolution->asked < OWN_QUESTIONS)
+		return true;
+	if (!resolution->is_awaited && resolution->last_page == 0)
+		return false;
+	for (uint32_t slot = 0; slot < client->pending_end; slot++)
+		count += client->pending[slot].used;
+	return count < SHARED_QUESTIONS;
+}
+
 void dp_resolution_turn(struct dp_resolution *resolution)
 {
 	while (resolution->phase != DP_RESOLUTION_DONE) {
 		if (resolution->next < question_count(resolution)) {
-			if (resolution->asked == (resolution->last_page != 0 ? WIDE_QUESTIONS_MAX
-									     : QUESTIONS_MAX) ||
-			    ask_next(resolution) != QR_OK)
+			if (!may_ask(resolution) || ask_next(resolution) != QR_OK)
 				return;
 			resolution->next++;
 			resolution->asked++;
@@ -208,6 +224,7 @@ void dp_resolution_finish(struct dp_resolution *resolution, struct dp_client *cl
 	*resolution = (struct dp_resolution){
 		.client = client,
 		.part = {.id = *id, .subject = WIRE_RELAYED_SUBJECT, .group = id->home},
+		.is_awaited = true,
 		.timeout_ns = timeout_ns,
 		.phase = DP_RESOLUTION_MARK,
 		.state = home->state,

@@ -1,4 +1,5 @@
 #include "consensus/wire/layout.h"
+#include "dataplane/client/internal/resolver.h"
 #include "dataplane/client/protocol/internal.h"
 #include "tests/unit/client/protocol/fake.h"
 #include "tests/unit/unit.h"
@@ -272,6 +273,31 @@ static void steps_that_time_out_try_one_node_after_another(void **state)
 	}
 }
 
+static void only_awaited_resolutions_share_further_questions(void **state)
+{
+	static const uint8_t participants[100 * sizeof(qr_group)];
+	const struct wire_transaction_id id = {.home = FAKE_GROUP, .number = 1};
+	const struct wire_step_reply home = {.state = WIRE_TRANSACTION_COMMITTED,
+					     .participants = {participants, sizeof(participants)}};
+	struct dp_resolution first;
+	struct dp_resolution second;
+
+	(void)state;
+	dp_resolution_finish(&first, fake->client, &id, &home, SECOND);
+	dp_resolution_finish(&second, fake->client, &id, &home, SECOND);
+	dp_resolution_turn(&first);
+	dp_resolution_turn(&second);
+	assert_int_equal(first.asked, 48);
+	assert_int_equal(second.asked, 8);
+	dp_resolution_cancel(&first);
+	second.is_awaited = false;
+	dp_resolution_turn(&second);
+	assert_int_equal(second.asked, 8);
+	second.is_awaited = true;
+	dp_resolution_turn(&second);
+	assert_int_equal(second.asked, 48);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -291,6 +317,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_step_goes_to_the_node_that_answered_the_last_one,
 						start, finish),
 		cmocka_unit_test_setup_teardown(steps_that_time_out_try_one_node_after_another,
+						start, finish),
+		cmocka_unit_test_setup_teardown(only_awaited_resolutions_share_further_questions,
 						start, finish),
 		cmocka_unit_test_setup_teardown(silence_has_an_end, start, finish),
 		cmocka_unit_test_setup_teardown(so_many_questions_and_no_more, start, finish),
