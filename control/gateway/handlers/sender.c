@@ -218,14 +218,17 @@ static void stop_machine(struct kafka_sender *sender)
 	sender->is_large = false;
 }
 
-/** Replace the machine with one that begins at sender->next. */
-static void start_machine(struct kafka_sender *sender)
+/**
+ * Replace the machine with one that begins at sender->next.
+ * @param keeps_memory  of the present machine, which must have the same limits.
+ */
+static void start_machine(struct kafka_sender *sender, bool keeps_memory)
 {
 	struct dp_producer_config config = dp_producer_config_default();
 	uint32_t owner = (uint32_t)sender->producer << 16 | (uint16_t)sender->epoch;
 	uint32_t allowed_bytes =
 		sender->log_max_bytes != 0 ? sender->log_max_bytes + WIRE_PART_HEADER_MAX : 0;
-	int error;
+	int error = QUORATE_OK;
 
 	config.record_max_bytes =
 		(uint32_t)qr_later(sender->gateway->config->record_max_bytes, allowed_bytes);
@@ -238,9 +241,13 @@ static void start_machine(struct kafka_sender *sender)
 		config.first_sequence = sender->is_skipping ? 0 : sender->next;
 	}
 	sender->started_ns = sender->gateway->now_ns;
-	stop_machine(sender);
-	error = dp_producer_open(sender->gateway->client, sender->location, config,
-				 &sender->machine);
+	if (keeps_memory) {
+		dp_producer_replace(sender->machine, config);
+	} else {
+		stop_machine(sender);
+		error = dp_producer_open(sender->gateway->client, sender->location, config,
+					 &sender->machine);
+	}
 	if (error == QUORATE_NO_MEMORY) {
 		ctl_complain("out of memory: free some, or lower record_max");
 		_Exit(CTL_EXIT_FAILED);
@@ -290,7 +297,7 @@ static enum qr_error send_again(struct kafka_sender *sender)
 {
 	enum qr_error error;
 
-	start_machine(sender);
+	start_machine(sender, false);
 	error = sender->is_skipping ? send_skip(sender) : QR_OK;
 	for (uint32_t b = 0; b < sender->count && error == QR_OK; b++) {
 		const struct pending_batch *batch = pending_at(sender, b);
@@ -415,6 +422,11 @@ static bool continues(const struct kafka_sender *sender, const struct kafka_appe
 /** Replace an idle sender's machine with one that begins at this batch. */
 static void restart(struct kafka_sender *sender, const struct kafka_append *append)
 {
+	/* With KIP-890, each transaction has a new epoch, and so restarts all its senders. */
+	bool keeps_memory = sender->machine != NULL && sender->producer >= 0 &&
+			    dp_producer_error(sender->machine) == QR_OK &&
+			    sender->log_max_bytes == append->log_max_bytes;
+
 	QR_ASSERT(sender->count == 0);
 	if (sender->producer >= 0) {
 		if (append->batch.epoch != sender->epoch)
@@ -424,7 +436,7 @@ static void restart(struct kafka_sender *sender, const struct kafka_append *appe
 	}
 	sender->location = append->location;
 	sender->log_max_bytes = append->log_max_bytes;
-	start_machine(sender);
+	start_machine(sender, keeps_memory);
 }
 
 bool kafka_senders_append(struct kafka_gateway *gateway, const struct kafka_append *append)

@@ -85,6 +85,11 @@ struct dp_producer *dp_producer_create(struct qr_arena *arena, struct dp_client 
 				       const struct dp_producer_config *config);
 /** Forget it: what is unanswered is not completed. Its memory is the arena's. */
 void dp_producer_remove(struct dp_producer *producer);
+/**
+ * Remove it, and create another in its memory, with its group, leader, path and timeout.
+ * `buffer_bytes` must stay the same.
+ */
+void dp_producer_replace(struct dp_producer *producer, struct dp_producer_config config);
 /** Take single records up to the log's own limit, where that exceeds the limit of the nodes. */
 void dp_producer_allow(struct dp_producer *producer, uint32_t log_max_bytes);
 

@@ -103,6 +103,22 @@ void dp_producer_remove(struct dp_producer *producer)
 	dp_flows_forget(client, producer);
 }
 
+void dp_producer_replace(struct dp_producer *producer, struct dp_producer_config config)
+{
+	bool has_room;
+
+	config.group = producer->config.group;
+	config.replicas = producer->route.replicas;
+	config.leader = producer->route.target;
+	config.shares_path = producer->config.shares_path;
+	config.timeout_ns = producer->config.timeout_ns;
+	check_config(&config);
+	QR_ASSERT(config.buffer_bytes == producer->config.buffer_bytes);
+	dp_producer_remove(producer);
+	has_room = dp_producer_init(producer, producer->ring, producer->client, &config);
+	QR_ASSERT(has_room);
+}
+
 /* ---- the ring ---- */
 
 /** Room for a contiguous body at ring_head, moved to the start of the ring if need be. */

@@ -284,6 +284,25 @@ static void chunks_grow_only_once_the_nodes_limit_is_known(void **state)
 		assert_in_range(dp_producer_chunk(producer, c)->body_bytes, 1, 1452);
 }
 
+static void a_replacement_opens_its_own_session_at_the_known_leader(void **state)
+{
+	(void)state;
+	start(1);
+	fake_elect(fake, 3);
+	append(10);
+	await(appended);
+	check_log();
+	dp_producer_replace(producer, fake_producer_config(on_done, NULL));
+	assert_int_equal(producer->route.target, 3);
+	appended = done = 0;
+	append(5);
+	await(appended);
+	assert_int_equal(ended, QR_OK);
+	assert_int_equal(fake->session_count, 2);
+	assert_int_equal(fake->committed_records, 15);
+	assert_int_equal(offsets[0], 10);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -299,6 +318,8 @@ int main(void)
 					  finish),
 		cmocka_unit_test_teardown(an_old_answer_leads_back_to_no_old_session, finish),
 		cmocka_unit_test_teardown(chunks_grow_only_once_the_nodes_limit_is_known, finish),
+		cmocka_unit_test_teardown(a_replacement_opens_its_own_session_at_the_known_leader,
+					  finish),
 		cmocka_unit_test_teardown(who_leaves_frees_its_session, finish),
 		cmocka_unit_test_teardown(who_was_never_open_leaves_without_a_word, finish),
 	};
