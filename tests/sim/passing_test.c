@@ -7,6 +7,7 @@
  * A wide transaction also lists phantoms, for which a group without parts answers.
  */
 #include "dataplane/node/clients/clients.h"
+#include "dataplane/node/group/life.h"
 #include "tests/sim/story.h"
 
 #define SEEDS 8u
@@ -30,6 +31,7 @@ static qr_offset cursors[GROUPS + 1];
 static struct story *story;
 static struct sim_world *world;
 static qr_group absent;
+static bool isolates_leader; /* at the next step that the home's leader gets */
 static struct dp_answer answer;
 static bool is_answered;
 static uint32_t timeout_ms = WIRE_OPEN_MAX_MS;
@@ -53,6 +55,13 @@ void filter_step(struct dp_core *core, struct dp_group *group, struct wire_step 
 {
 	if (group->config.group == HOME && group->partition->transactions.count > deepest)
 		deepest = group->partition->transactions.count;
+	if (isolates_leader && group->config.group == HOME && dp_group_is_leader(group)) {
+		isolates_leader = false;
+		(void)story_fault(
+			story,
+			(struct sim_fault){.kind = SIM_FAULT_ISOLATE, .a = core->config.node},
+			MINUTE);
+	}
 	if (group->config.group != absent)
 		serve_step(core, group, step, from);
 }
@@ -330,12 +339,37 @@ static void a_long_timeout_continues_at_the_next_leader(void **state)
 	story_end(story);
 }
 
+static void an_isolated_leader_confirms_no_mark_and_frees_its_slot(void **state)
+{
+	const struct dp_core *core;
+	qr_node leader;
+
+	(void)state;
+	begin_world(1);
+	world->quiet = true;
+	begin(1, (struct qr_span){0});
+	transactions[1].id = (struct wire_transaction_id){HOME, TRANSACTOR, answer.step.number};
+	transactions[1].commits = true;
+	leader = story_leader(story);
+	core = world->nodes[leader].core;
+	isolates_leader = true;
+	ask(HOME, (struct wire_step){.op = WIRE_STEP_COMMIT, .id = transactions[1].id});
+	assert_int_not_equal(answer.from, leader);
+	assert_int_equal(answer.step.state, WIRE_TRANSACTION_COMMITTED);
+	story_run(story, 10 * STORY_SECOND);
+	for (uint32_t t = 0; t < DP_TAILS_MAX; t++)
+		assert_false(core->clients.tails[t].used && core->clients.tails[t].written != 0);
+	world->quiet = false;
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(passed_transactions_end_as_their_producer_chose),
 		cmocka_unit_test(wide_transactions_end_as_their_producer_chose),
 		cmocka_unit_test(a_long_timeout_continues_at_the_next_leader),
+		cmocka_unit_test(an_isolated_leader_confirms_no_mark_and_frees_its_slot),
 	};
 
 	return cmocka_run_group_tests_name("sim/passing", tests, NULL, NULL);

@@ -4,7 +4,7 @@
  * A step that needs a write makes it, and is answered with BUSY until the write is committed. So no
  * client waits in a table, and a repeat changes nothing. "There is no part" is only true of a
  * current leader, so every other answer waits for the confirmation that TAIL uses (tail.c). A Kafka
- * producer waits for each relayed step, so such a step also waits there for its write.
+ * producer waits for each relayed step, so such a step waits there for its write instead.
  */
 #include "consensus/base/crc.h"
 #include "dataplane/node/clients/clients.h"

@@ -79,7 +79,13 @@ void dp_tail_confirm(struct dp_core *core, const struct dp_tail *request)
 	tail->term = group->status->term;
 	tail->context = ++core->clients.tail_context;
 	event.context = tail->context;
-	dp_group_step(core, group, &event);
+	/* The commit of the request's own entry in this term confirms the leader too. */
+	tail->ready = tail->written != 0;
+	if (tail->ready) {
+		dp_tail_applied(core, group);
+	} else {
+		dp_group_step(core, group, &event);
+	}
 }
 
 void dp_tail_end(struct dp_core *core, const struct dp_group *group, enum qr_error error)

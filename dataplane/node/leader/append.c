@@ -278,6 +278,7 @@ void dp_append_lost(struct dp_core *core, struct dp_group *group)
 	group->leader.held_until_ns = 0;
 	dp_bulk_forget(core, group);
 	dp_opens_end(core, group);
+	dp_tail_applied(core, group); /* ends the steps that wait for their entries */
 	dp_cursors_answer(core, group, QR_NOT_LEADER);
 	dp_coordinator_resign(core, group);
 }
