@@ -18,8 +18,8 @@ from gateways import batch
 from tap import check, equal
 from transactional import LOADING, Producer
 
-LOGS = ("ends", "input", "held", "silent", "gap", "kafka.transactions:partitions=4")
-TIMED_OUT, OUT_OF_ORDER, GROUP_NOT_FOUND = 7, 45, 69
+LOGS = ("ends", "input", "held", "silent", "gap", "burst:partitions=4", "stuck", "next", "kafka.transactions:partitions=4")
+TIMED_OUT, OUT_OF_ORDER, INVALID_STATE, GROUP_NOT_FOUND = 7, 45, 48, 69
 STALE_S = 0.7  # a gateway trusts a request or a connection for half a second
 
 
@@ -177,7 +177,44 @@ def gap_after_reconnecting(site):
           "the errors on the new connection")
 
 
+def send_together(connection, *frames):
+  connection.socket.sendall(b"".join(len(frame).to_bytes(4, "big") + frame for frame in frames))
+
+
+def produce_error(connection, log):
+  return error_of(connection, 12 + len(log))
+
+
+def batches_that_arrive_together(site):
+  """Produce requests that share the home's answer add a partition that it lacks, and serve no other producer"""
+  producer, other = started(site, "burst"), started(site, "other")
+  equal(producer.add("burst", 0, 1, 3), {0}, "adding three partitions")
+  with connected(site) as connection:
+    send_together(connection, *(frame_of(producer, Producer.produce, "burst", b"%d" % partition, partition) for partition in range(4)),
+                  frame_of(other, Producer.produce, "burst", b"other", 3))
+    equal([produce_error(connection, "burst") for _ in range(5)], [0, 0, 0, 0, INVALID_STATE], "the errors")
+  equal((producer.end(True), sorted(visible(site, "burst"))), (0, [b"0", b"1", b"2", b"3"]), "the commit, and its records")
+
+
+def batch_after_an_abort(site):
+  """A batch of the next transaction asks the home again, although its connection's previous batch is still pending"""
+  producer = started(site, "again")
+  equal((producer.add("next", 0), producer.send("stuck", b"aborted")), ({0}, 0), "the first transaction")
+  producer.sequences["stuck", 0] += 1
+  after_gap = frame_of(producer, Producer.produce, "stuck", b"pending")
+  with connected(site) as connection:
+    connection.send_frame(after_gap)
+    equal(produce_error(connection, "stuck"), TIMED_OUT, "the error of a batch after a gap")
+    connection.send_frame(after_gap)  # The repeat stays pending for some election timeouts.
+    time.sleep(0.1)
+    equal((producer.end(False), producer.add("next", 0)), (0, {0}), "the abort, and the next transaction")
+    connection.send_frame(frame_of(producer, Producer.produce, "next", b"kept"))
+    check(produce_error(connection, "stuck") != 0, "the batch after the gap was stored")
+    equal(produce_error(connection, "next"), 0, "the error of the next batch")
+  equal((producer.end(True), visible(site, "next")), (0, [b"kept"]), "the commit, and its record")
+
+
 os.environ["MALLOC_CONF"] = "junk:free"  # so that a gateway crashes if it uses an abandoned request
 tap.run([late_end, live_end, held_on_open_connections, held_on_closed_connections, answers_for_closed_connections, unread_on_closed_connections,
-         gap_after_reconnecting],
+         gap_after_reconnecting, batches_that_arrive_together, batch_after_an_abort],
         lambda: gateways.running(LOGS, {"control": {"nodes": "1", "spare": "4"}}, nodes=1))

@@ -4,7 +4,7 @@
  * batch is durable on a quorum.
  *
  * A transactional request first asks its transaction's home, which lists the partitions and gives
- * the transaction's number.
+ * the transaction's number. Requests that have arrived by then share that answer.
  */
 #include "control/gateway/handlers/sender.h"
 #include "control/gateway/handlers/sequences.h"
@@ -338,6 +338,22 @@ static void add_participants(struct kafka_request *request,
 	}
 }
 
+/** Only Produce requests overlap, so any previous request is one, and has queued its batches. */
+static void share_answer(const struct kafka_request *request, struct kafka_transaction *transaction)
+{
+	const struct kafka_request *previous = STAILQ_FIRST(&request->connection->requests);
+	const struct progress *progress;
+
+	if (transaction == NULL || previous == request)
+		return;
+	while (STAILQ_NEXT(previous, link) != request)
+		previous = STAILQ_NEXT(previous, link);
+	QR_ASSERT(previous->is_pipelined);
+	progress = previous->state;
+	if (!previous->is_done && progress->transaction != NULL)
+		kafka_transaction_share(transaction, progress->transaction);
+}
+
 /** A transaction takes its participants before the first batch, so all must be known by then. */
 static bool awaits_participants(struct kafka_request *request,
 				const struct kafka_produce_request *in)
@@ -365,6 +381,7 @@ bool kafka_produce(struct kafka_request *request, struct kafka_produce_request *
 		KAFKA_LIST_TAKE(&request->pool, &out->topics, in->topics.count);
 		for (uint32_t t = 0; in->transactional_id.data != NULL && t < in->topics.count; t++)
 			add_participants(request, &in->topics.at[t], progress);
+		share_answer(request, progress->transaction);
 	}
 	if (progress->transaction != NULL && !kafka_transaction_run(progress->transaction))
 		return false;

@@ -482,6 +482,29 @@ void kafka_transaction_add(struct kafka_transaction *transaction, qr_group group
 	transaction->wanted[transaction->wanted_count++] = group;
 }
 
+void kafka_transaction_share(struct kafka_transaction *transaction,
+			     const struct kafka_transaction *previous)
+{
+	struct qr_span listed = previous->home.participants;
+
+	QR_ASSERT(previous->is_decided);
+	if (transaction->is_decided || previous->error != KAFKA_OK ||
+	    previous->asked_ns < transaction->request->received_ns ||
+	    previous->token != transaction->token ||
+	    !kafka_is_same(previous->producer.name, transaction->producer.name))
+		return;
+	for (uint32_t w = 0; w < transaction->wanted_count; w++) {
+		if (!wire_is_participant(listed, transaction->wanted[w]))
+			return;
+	}
+	transaction->id = previous->id;
+	transaction->asked_ns = previous->asked_ns;
+	memcpy(transaction->participants, listed.data, listed.size_bytes);
+	transaction->home.participants =
+		(struct qr_span){transaction->participants, listed.size_bytes};
+	decide(transaction, KAFKA_OK);
+}
+
 /** Returns false while the home is not known. */
 static bool find_home(struct kafka_transaction *transaction)
 {
@@ -518,6 +541,7 @@ static void ask(struct kafka_transaction *transaction)
 	step->id = transaction->id;
 	if (step->op == WIRE_STEP_LOOK || step->op == WIRE_STEP_JOIN)
 		step->id.number = WIRE_ANY_NUMBER;
+	transaction->asked_ns = request->gateway->now_ns;
 	transaction->is_asked =
 		dp_client_ask_step(request->gateway->machine, &question, step) == QR_OK;
 }

@@ -51,6 +51,7 @@ struct kafka_transaction {
 
 	struct kafka_home_search search;
 	bool is_asked;
+	qr_ns asked_ns;	 /* when the latest question for the home was started */
 	bool is_decided; /* the result is known, and at most `marks` is left to do */
 	struct wire_step step;
 	uint8_t header[WIRE_PART_HEADER_MAX];
@@ -65,6 +66,12 @@ struct kafka_transaction *kafka_transaction_create(struct kafka_request *request
 						   enum kafka_goal goal);
 /** Name a participant, before the first run. */
 void kafka_transaction_add(struct kafka_transaction *transaction, qr_group group);
+/**
+ * Before the first run, take the home's answer to the connection's previous request, if that asked
+ * after this request had arrived. An older answer could name a transaction that has since aborted.
+ */
+void kafka_transaction_share(struct kafka_transaction *transaction,
+			     const struct kafka_transaction *previous);
 /**
  * Do what can be done now. Returns true once `error` is the result.
  * Errors: KAFKA_PRODUCER_FENCED, KAFKA_INVALID_PRODUCER_ID_MAPPING, KAFKA_INVALID_TXN_STATE;
