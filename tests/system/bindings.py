@@ -154,7 +154,7 @@ def the_library_matches_python():
     #define _Py_BuildValue_SizeT Py_BuildValue
     #define CHECK(name, symbol, result, ...) _Static_assert(__builtin_types_compatible_p(__typeof__(symbol), result(__VA_ARGS__)), #symbol);
     DP_PYTHON_FUNCTIONS(CHECK)
-    _Static_assert(DP_PY_METH_VARARGS == METH_VARARGS && DP_PY_TP_NEW == Py_tp_new && sizeof(PyMethodDef) == sizeof(struct py_method), "");
+    _Static_assert(DP_PY_METH_FASTCALL == METH_FASTCALL && DP_PY_TP_NEW == Py_tp_new && sizeof(PyMethodDef) == sizeof(struct py_method), "");
     {members}"""))
 
 

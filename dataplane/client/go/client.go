@@ -32,6 +32,7 @@ type Client struct {
 
 	lock        sync.Mutex // for the rest, for producers and consumers, and for the library
 	handle      *C.struct_quorate_client
+	unanswered  int           // an attempt that has queued a command sets this to the number of those before it
 	polled      chan struct{} // closed after the next poll; nil if no caller waits
 	producers   map[*Producer]struct{}
 	members     map[*Consumer]struct{} // of groups
@@ -147,7 +148,7 @@ func (c *Client) try(closed *bool, attempt func() C.int) (<-chan struct{}, error
 	if c.handle != nil {
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		defer C.quorate_background_notify(c.handle, 0)
+		defer c.notify()
 		if code := attempt(); code != C.QUORATE_AGAIN {
 			return nil, errorOf(code)
 		}
@@ -156,6 +157,12 @@ func (c *Client) try(closed *bool, attempt func() C.int) (<-chan struct{}, error
 		c.polled = make(chan struct{})
 	}
 	return c.polled, nil
+}
+
+// notify wakes the goroutine if a call has left something to do before its sleep ends.
+func (c *Client) notify() {
+	C.quorate_background_notify(c.handle, C.uint64_t(c.unanswered))
+	c.unanswered = 0
 }
 
 // wake makes the goroutine poll soon. Call it under the lock.

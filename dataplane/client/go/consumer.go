@@ -1,13 +1,23 @@
 package quorate
 
-// #include <quorate_records.h>
+/*
+#cgo noescape fetch_records
+#cgo nocallback fetch_records
+#include <quorate_records.h>
+
+// With the records' own type, cgo would search them for Go pointers in each call.
+static int fetch_records(struct quorate_consumer *consumer, uint8_t *ret_records, size_t max, size_t *ret_count)
+{
+	return quorate_consumer_fetch(consumer, (struct quorate_record *)ret_records, max, 0, ret_count);
+}
+*/
 import "C"
 
 import (
 	"context"
 	"io"
 	"iter"
-	"slices"
+	"unsafe"
 )
 
 // Consumer reads a log, each partition in order. Goroutines that share it get different records.
@@ -102,10 +112,11 @@ func (r *Consumer) Read(ctx context.Context, records []Record) (int, error) {
 
 // fetch calls each, unless it is nil, under the client's lock with every record or notice.
 func (r *Consumer) fetch(ctx context.Context, records []Record, each func(*C.struct_quorate_record)) (int, error) {
-	fetched := slices.Clip(r.fetched[:min(len(records), len(r.fetched))]) // cgo checks pointers up to the capacity
+	fetched := r.fetched[:min(len(records), len(r.fetched))]
 	var count C.size_t
 	err := r.client.call(ctx, &r.closed, func() C.int {
-		code := C.quorate_consumer_fetch(r.handle, &fetched[0], C.size_t(len(fetched)), 0, &count)
+		r.markTakenLocked()
+		code := C.fetch_records(r.handle, (*C.uint8_t)(unsafe.Pointer(&fetched[0])), C.size_t(len(fetched)), &count)
 		for i := range fetched[:count] {
 			records[i] = recordOf(&fetched[i])
 			if each != nil {

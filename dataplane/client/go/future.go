@@ -1,8 +1,5 @@
 package quorate
 
-// #include <quorate_background.h>
-import "C"
-
 import (
 	"context"
 	"fmt"
@@ -46,7 +43,7 @@ func (f *future) channel() <-chan struct{} {
 	if f.done == nil {
 		f.done = make(chan struct{})
 		if f.client.handle != nil {
-			C.quorate_background_notify(f.client.handle, 0)
+			f.client.notify()
 		}
 	}
 	return f.done

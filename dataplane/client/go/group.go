@@ -59,13 +59,18 @@ type member struct {
 	automatic   bool
 	startsAtEnd bool
 	onNotice    func(Notice)
-	taken       map[C.uint32_t]C.uint64_t // by partition: the end of the returned records that have no mark
+	taken       []mark // for the returned records that have none yet
+}
+
+type mark struct {
+	partition C.uint32_t
+	next      C.uint64_t
 }
 
 // memberOf returns nil without a group. The library gets commit=explicit, because it would mark the
 // last records when the member leaves, and a deferred Close also runs after a failure.
 func memberOf(options []Option) (*member, []Option) {
-	m := &member{automatic: true, taken: map[C.uint32_t]C.uint64_t{}}
+	m := &member{automatic: true}
 	var kept []Option
 	hasGroup := false
 	for _, option := range options {
@@ -87,14 +92,20 @@ func memberOf(options []Option) (*member, []Option) {
 }
 
 func (r *Consumer) readAsMember(ctx context.Context, records []Record) (int, error) {
-	r.markTaken() // even if the context has ended: the application has come back
+	if ctx.Err() != nil {
+		r.markTaken() // fetch will not, but the application has come back
+	}
 	for {
 		var notices []Notice
 		count, err := r.fetch(ctx, records, func(raw *C.struct_quorate_record) {
 			if kind, isNotice := noticeKinds[raw.flags]; isNotice {
 				notices = append(notices, Notice{kind, uint32(raw.partition), uint64(raw.offset)})
 			} else if r.member.automatic {
-				r.member.taken[raw.partition] = raw.offset + raw.count
+				taken := r.member.taken
+				if len(taken) != 0 && taken[len(taken)-1].partition == raw.partition {
+					taken = taken[:len(taken)-1]
+				}
+				r.member.taken = append(taken, mark{raw.partition, raw.offset + raw.count})
 			}
 		})
 		if notices == nil {
@@ -110,16 +121,17 @@ func (r *Consumer) readAsMember(ctx context.Context, records []Record) (int, err
 }
 
 func (r *Consumer) markTaken() {
-	if r.member == nil || !r.member.automatic {
+	_ = r.client.now(&r.closed, r.markTakenLocked) // after an error, the caller's next step fails too
+}
+
+func (r *Consumer) markTakenLocked() {
+	if r.member == nil {
 		return
 	}
-	_ = r.client.call(context.Background(), &r.closed, func() C.int { // the caller's next step fails too
-		for partition, next := range r.member.taken {
-			C.quorate_consumer_mark(r.handle, partition, next) // Commit and a notice report a lost partition
-			delete(r.member.taken, partition)
-		}
-		return C.QUORATE_OK
-	})
+	for _, taken := range r.member.taken {
+		C.quorate_consumer_mark(r.handle, taken.partition, taken.next) // Commit and a notice report a lost partition
+	}
+	r.member.taken = r.member.taken[:0]
 }
 
 // Mark marks this record, and all before it in its partition, for the next commit. It does not block.

@@ -1,13 +1,16 @@
 package quorate
 
 /*
+#cgo noescape submit_command
+#cgo nocallback submit_command
 #include <quorate_machines.h>
 
 // Go may not store its pointers in a struct that it passes to C, so they arrive as arguments.
 static int submit_command(struct quorate_machine *machine, struct quorate_command command,
-			  const uint8_t *data, uint64_t *ret_ticket)
+			  const uint8_t *data, const uint8_t *sender, uint64_t *ret_ticket)
 {
 	command.data = data;
+	command.sender = (const char *)sender;
 	return quorate_machine_submit(machine, &command, 0, ret_ticket);
 }
 */
@@ -16,6 +19,7 @@ import "C"
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -119,21 +123,24 @@ func (m *Machine) Submit(ctx context.Context, command []byte) ([]byte, error) {
 // Send copies a command into the buffer, waiting only if that is full. After an error, the instance
 // has not taken the command.
 func (m *Machine) Send(ctx context.Context, command Command) (result *Result, err error) {
-	err = withTexts(command.Sender, nil, func(texts []*C.char) error {
-		raw := C.struct_quorate_command{size: C.sizeof_struct_quorate_command, size_bytes: C.size_t(len(command.Data)),
-			sequence: C.uint64_t(command.Sequence)}
-		if command.Sender != "" {
-			raw.sender = texts[0]
+	var sender []byte
+	if strings.Contains(command.Sender, "\x00") {
+		return nil, invalid("the sender contains a NUL character: remove it")
+	}
+	if command.Sender != "" {
+		sender = append([]byte(command.Sender), 0)
+	}
+	raw := C.struct_quorate_command{size: C.sizeof_struct_quorate_command, size_bytes: C.size_t(len(command.Data)),
+		sequence: C.uint64_t(command.Sequence)}
+	err = m.call(ctx, func() C.int {
+		var ticket C.uint64_t
+		code := C.submit_command(m.handle, raw, address(command.Data), address(sender), &ticket)
+		if code == C.QUORATE_OK {
+			m.client.unanswered = len(m.commands)
+			result = &Result{future: future{client: m.client}}
+			m.commands[ticket] = result
 		}
-		return m.call(ctx, func() C.int {
-			var ticket C.uint64_t
-			code := C.submit_command(m.handle, raw, address(command.Data), &ticket)
-			if code == C.QUORATE_OK {
-				result = &Result{future: future{client: m.client}}
-				m.commands[ticket] = result
-			}
-			return code
-		})
+		return code
 	})
 	return result, err
 }

@@ -10,6 +10,20 @@ static int save_bytes(struct quorate_machine *machine, const uint8_t *data, size
 	return quorate_machine_save(machine, data, size_bytes, 0, ret_taken);
 }
 
+// An output argument would be allocated, and searched for Go pointers, in each call.
+struct taken_event {
+	const struct quorate_event *event;
+	int code;
+};
+
+static struct taken_event next_event(struct quorate_machine *machine)
+{
+	struct taken_event taken = {0};
+
+	taken.code = quorate_machine_next(machine, 0, &taken.event);
+	return taken;
+}
+
 static int keep_reply(struct quorate_machine *machine, const uint8_t *data, size_t size_bytes)
 {
 	return quorate_machine_reply(machine, data, size_bytes);
@@ -123,9 +137,8 @@ func (m *Machine) run(running context.Context) {
 
 // leave also finishes the last event, because only then are its emitted records published.
 func (m *Machine) leave() C.int {
-	var ignored *C.struct_quorate_event
 	code := C.quorate_machine_leave(m.handle, 0)
-	C.quorate_machine_next(m.handle, 0, &ignored)
+	C.next_event(m.handle)
 	return code
 }
 
@@ -165,10 +178,11 @@ func (m *Machine) unlockState() { <-m.stateLock }
 // nextEvent also resolves the results that need no method of the state.
 func (m *Machine) nextEvent(running context.Context) (next event, err error) {
 	err = m.call(running, func() C.int {
-		var raw *C.struct_quorate_event
-		if code := C.quorate_machine_next(m.handle, 0, &raw); code != C.QUORATE_OK {
-			return code
+		taken := C.next_event(m.handle)
+		if taken.code != C.QUORATE_OK {
+			return taken.code
 		}
+		raw := taken.event
 		next = event{raw: *raw, data: C.GoBytes(raw.data, C.int(raw.size_bytes))}
 		next.raw.data = nil // keep no pointer that C frees
 		if raw.error != C.QUORATE_OK {
@@ -195,6 +209,12 @@ func (m *Machine) apply(next *event) error {
 		state.OnTimer(step)
 	}
 	digest, hasDigest := m.digest()
+	if !bool(next.raw.wants_reply) && !hasDigest {
+		m.client.lock.Lock()
+		defer m.client.lock.Unlock()
+		resolve(m.commands, next.raw.ticket, reply, nil)
+		return nil
+	}
 	return m.call(context.Background(), func() C.int {
 		if next.raw.wants_reply {
 			C.keep_reply(m.handle, address(reply), C.size_t(len(reply))) // if it is too large, a repetition gets ErrStale

@@ -13,12 +13,12 @@ typedef struct py_type PyTypeObject;
 typedef struct py_method PyMethodDef;
 #endif
 
-#define DP_PY_METH_VARARGS 1
+#define DP_PY_METH_FASTCALL 0x80
 #define DP_PY_TP_NEW 65
 
 struct py_method {
 	const char *ml_name;
-	PyObject *(*ml_meth)(PyObject *self, PyObject *arguments);
+	PyObject *(*ml_meth)(PyObject *self, PyObject *const *arguments, ssize_t count);
 	int ml_flags;
 	const char *ml_doc;
 };
@@ -31,6 +31,9 @@ struct py_method {
 	X(keep, Py_IncRef, void, PyObject *)                                                       \
 	X(no_memory, PyErr_NoMemory, PyObject *, void)                                             \
 	X(integer, PyLong_FromUnsignedLongLong, PyObject *, unsigned long long)                    \
+	X(number, PyLong_AsUnsignedLongLong, unsigned long long, PyObject *)                       \
+	X(has_raised, PyErr_Occurred, PyObject *, void)                                            \
+	X(span, PyBytes_AsStringAndSize, int, PyObject *, char **, ssize_t *)                      \
 	X(bytes, PyBytes_FromStringAndSize, PyObject *, const char *, ssize_t)                     \
 	X(decode, PyUnicode_DecodeUTF8, PyObject *, const char *, ssize_t, const char *)           \
 	X(tuple, PyTuple_New, PyObject *, ssize_t)                                                 \

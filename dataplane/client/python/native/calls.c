@@ -7,6 +7,7 @@
  * otherwise. Python runs no signal handler inside one, so Ctrl-C cannot separate a call of the
  * library from the note of its effect.
  */
+#include "consensus/base/assert.h"
 #include "dataplane/client/python/native/abi.h"
 #include "dataplane/client/quorate_background.h"
 #include "dataplane/client/quorate_groups.h"
@@ -20,11 +21,16 @@
 #include <stdlib.h>
 
 #define RECORD_ITEMS 8	/* of the class Record */
+#define SEND_ITEMS 4	/* a delivery, and the fields of its record */
 #define RESULTS_MAX 64u /* in one call of the library */
 #define NOTICES (QUORATE_NOTICE_GAINED | QUORATE_NOTICE_REVOKED | QUORATE_NOTICE_LOST)
 
-/* NOLINTBEGIN(bugprone-macro-parentheses,performance-no-int-to-ptr): declarations, and handles */
-#define HANDLE(address) ((void *)(address))
+/* Only the package calls these functions, so most of them trust the count of their arguments. */
+#define FUNCTION(name)                                                                             \
+	static PyObject *name(PyObject *self __attribute__((unused)), PyObject *const *arguments,  \
+			      ssize_t count __attribute__((unused)))
+
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): it declares a member */
 #define MEMBER(name, symbol, result, ...) result (*name)(__VA_ARGS__);
 static struct {
 	DP_PYTHON_FUNCTIONS(MEMBER)
@@ -37,6 +43,12 @@ static PyObject *code_of(int error)
 	return py.integer((unsigned)error);
 }
 
+static void *handle_of(PyObject *address)
+{
+	QR_ASSERT(address != py.none);
+	return (void *)(uintptr_t)py.number(address); /* NOLINT(performance-no-int-to-ptr) */
+}
+
 /** Set dict[number]. Like the functions below, this returns false after raising an exception. */
 static bool store(PyObject *dict, uint64_t number, PyObject *value)
 {
@@ -45,6 +57,19 @@ static bool store(PyObject *dict, uint64_t number, PyObject *value)
 
 	py.release(key);
 	return is_stored;
+}
+
+/** Borrow the content of bytes. None gives NULL. */
+static bool read_bytes(PyObject *object, const void **ret_data, size_t *ret_size_bytes)
+{
+	ssize_t size_bytes = 0;
+	char *data = NULL;
+
+	if (object != py.none && py.span(object, &data, &size_bytes) != 0)
+		return false;
+	*ret_data = data;
+	*ret_size_bytes = (size_t)size_bytes;
+	return true;
 }
 
 static PyObject *kept(PyObject *object)
@@ -74,8 +99,8 @@ static bool append(PyObject *list, PyObject *object)
 
 /* ---- sending ---- */
 
-/** The record borrows the bytes of `fields`. Free its headers, also after a failure. */
-static bool read_record(PyObject *fields, struct quorate_record *record)
+/** The record borrows from the three `fields`. Free its headers, also after a failure. */
+static bool read_record(PyObject *const *fields, struct quorate_record *record)
 {
 	struct quorate_header *headers = NULL;
 	unsigned long long timestamp_ns;
@@ -83,13 +108,17 @@ static bool read_record(PyObject *fields, struct quorate_record *record)
 	PyObject *pairs;
 	ssize_t count;
 
-	if (!py.parse(fields, "y#z#OKL", &record->value, &record->value_bytes, &record->key,
-		      &record->key_bytes, &pairs, &timestamp_ns, &partition) ||
+	record->size = sizeof(*record);
+	if (!read_bytes(fields[0], &record->value, &record->value_bytes) ||
+	    !read_bytes(fields[1], &record->key, &record->key_bytes))
+		return false;
+	if (fields[2] == py.none)
+		return true;
+	if (!py.parse(fields[2], "OKL", &pairs, &timestamp_ns, &partition) ||
 	    (count = py.tuple_size(pairs)) < 0)
 		return false;
 	if (count != 0 && (headers = calloc((size_t)count, sizeof(*headers))) == NULL)
 		return py.no_memory() != NULL;
-	record->size = sizeof(*record);
 	record->headers = headers;
 	record->header_count = (size_t)count;
 	record->timestamp_ns = timestamp_ns;
@@ -103,42 +132,39 @@ static bool read_record(PyObject *fields, struct quorate_record *record)
 	return true;
 }
 
-static PyObject *send_records(PyObject *self, PyObject *arguments)
+FUNCTION(send_records)
 {
+	struct quorate_writer *writer = handle_of(arguments[0]);
+	PyObject *const *sends = arguments + 3;
+	size_t record_count = (size_t)(count - 3) / SEND_ITEMS;
 	struct quorate_record lone = {0};
-	struct quorate_record *records;
-	struct quorate_writer *writer;
-	PyObject *pending, *batch, *deliveries;
-	unsigned long address;
-	long long offset;
-	size_t count, taken = 0;
+	struct quorate_record *records =
+		record_count == 1 ? &lone : calloc(record_count, sizeof(*records));
 	int error = QUORATE_OK;
 	bool is_sound = true;
+	size_t taken = 0;
 
-	(void)self;
-	if (!py.parse(arguments, "kOOOL", &address, &pending, &batch, &deliveries, &offset))
-		return NULL;
-	writer = HANDLE(address);
-	count = (size_t)py.tuple_size(batch);
-	records = count == 1 ? &lone : calloc(count, sizeof(*records));
 	if (records == NULL)
 		return py.no_memory();
-	for (size_t i = 0; is_sound && i < count; i++)
-		is_sound = read_record(py.tuple_get(batch, (ssize_t)i), &records[i]);
+	for (size_t i = 0; is_sound && i < record_count; i++)
+		is_sound = read_record(sends + i * SEND_ITEMS + 1, &records[i]);
+	if (is_sound && arguments[2] != py.none) {
+		records->flags |= QUORATE_RECORD_OFFSET;
+		records->offset = py.number(arguments[2]);
+		is_sound = py.has_raised() == NULL;
+	}
 	if (is_sound) {
-		records->flags |= offset >= 0 ? QUORATE_RECORD_OFFSET : 0;
-		records->offset = (uint64_t)offset;
-		error = quorate_writer_send_many(writer, records, count, 0, &taken);
+		error = quorate_writer_send_many(writer, records, record_count, 0, &taken);
 		quorate_background_notify(writer->handle.client,
 					  taken != 0 ? writer->pending - taken : 0);
 	}
-	for (size_t i = 0; is_sound && i < taken; i++) {
-		is_sound = store(pending, writer->next_sequence - taken + i,
-				 py.tuple_get(deliveries, (ssize_t)i));
-	}
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; is_sound && i < taken; i++)
+		is_sound = store(arguments[1], writer->next_sequence - taken + i,
+				 sends[i * SEND_ITEMS]);
+	for (size_t i = 0; i < record_count; i++)
 		free((void *)records[i].headers);
-	free(count == 1 ? NULL : records);
+	if (records != &lone)
+		free(records);
 	return is_sound ? code_of(error) : NULL;
 }
 
@@ -179,21 +205,16 @@ static bool deliver(const struct quorate_result *result, const struct collection
 	return is_sound;
 }
 
-static PyObject *collect(PyObject *self, PyObject *arguments)
+FUNCTION(collect)
 {
 	struct quorate_result results[RESULTS_MAX] = {{.size = sizeof(*results)}};
-	struct collection to;
-	unsigned long address;
-	size_t count;
+	const struct collection to = {arguments[1], arguments[2], arguments[3], arguments[4]};
+	struct quorate_writer *writer = handle_of(arguments[0]);
+	size_t taken;
 
-	(void)self;
-	if (!py.parse(arguments, "kOOOO", &address, &to.pending, &to.attribute, &to.awaited,
-		      &to.noted))
-		return NULL;
-	while (quorate_writer_results(HANDLE(address), results, RESULTS_MAX, 0, &count) ==
-		       QUORATE_OK &&
-	       count != 0) {
-		for (size_t i = 0; i < count; i++) {
+	while (quorate_writer_results(writer, results, RESULTS_MAX, 0, &taken) == QUORATE_OK &&
+	       taken != 0) {
+		for (size_t i = 0; i < taken; i++) {
 			if (!deliver(&results[i], &to))
 				return NULL;
 		}
@@ -201,32 +222,29 @@ static PyObject *collect(PyObject *self, PyObject *arguments)
 	return code_of(QUORATE_OK);
 }
 
-static PyObject *send_to_log(PyObject *arguments, bool is_of_machine)
+static PyObject *send_to_log(PyObject *const *arguments, bool is_of_machine)
 {
+	void *handle = handle_of(arguments[0]);
 	struct quorate_record record = {0};
 	PyObject *code = NULL;
-	unsigned long address;
-	PyObject *fields;
-	const char *log;
+	size_t log_bytes;
+	const void *log;
 
-	if (py.parse(arguments, "kyO", &address, &log, &fields) && read_record(fields, &record)) {
-		code = code_of(
-			is_of_machine ? quorate_machine_emit(HANDLE(address), log, &record)
-				      : quorate_transaction_send(HANDLE(address), log, &record, 0));
+	if (read_bytes(arguments[1], &log, &log_bytes) && read_record(arguments + 2, &record)) {
+		code = code_of(is_of_machine ? quorate_machine_emit(handle, log, &record)
+					     : quorate_transaction_send(handle, log, &record, 0));
 	}
 	free((void *)record.headers);
 	return code;
 }
 
-static PyObject *transaction_send(PyObject *self, PyObject *arguments)
+FUNCTION(transaction_send)
 {
-	(void)self;
 	return send_to_log(arguments, false);
 }
 
-static PyObject *emit(PyObject *self, PyObject *arguments)
+FUNCTION(emit)
 {
-	(void)self;
 	return send_to_log(arguments, true);
 }
 
@@ -274,103 +292,91 @@ static PyObject *record_of(const struct quorate_record *record, PyObject *type, 
 	return object;
 }
 
-static PyObject *fetch(PyObject *self, PyObject *arguments)
+static PyObject *notice_of(const struct quorate_record *notice)
 {
-	PyObject *type, *fetched, *notices, *scratch;
-	struct quorate_record *records;
-	unsigned long address;
-	unsigned most;
-	size_t count = 0;
+	return py.build("IIK", notice->flags, notice->partition,
+			(unsigned long long)notice->offset);
+}
+
+FUNCTION(fetch)
+{
+	size_t most = py.number(arguments[1]);
+	struct quorate_record *records = malloc(most * sizeof(*records));
+	PyObject *scratch;
+	size_t taken = 0;
 	bool is_sound;
 	int error;
 
-	(void)self;
-	if (!py.parse(arguments, "kIOOO", &address, &most, &type, &fetched, &notices))
-		return NULL;
-	records = malloc(most * sizeof(*records));
 	if (records == NULL)
 		return py.no_memory();
 	records->size = sizeof(*records);
-	error = quorate_consumer_fetch(HANDLE(address), records, most, 0, &count);
+	error = quorate_consumer_fetch(handle_of(arguments[0]), records, most, 0, &taken);
 	scratch = py.build("(N)", py.tuple(RECORD_ITEMS));
 	is_sound = scratch != NULL;
-	for (size_t i = 0; is_sound && i < count; i++) {
-		is_sound = (records[i].flags & NOTICES) == 0
-				   ? append(fetched, record_of(&records[i], type, scratch))
-				   : append(notices,
-					    py.build("IIK", records[i].flags, records[i].partition,
-						     (unsigned long long)records[i].offset));
+	for (const struct quorate_record *next = records; is_sound && next < records + taken;
+	     next++) {
+		is_sound = (next->flags & NOTICES) != 0
+				   ? append(arguments[4], notice_of(next))
+				   : append(arguments[3], record_of(next, arguments[2], scratch));
 	}
 	py.release(scratch);
 	free(records);
 	return is_sound ? code_of(error) : NULL;
 }
 
-static PyObject *mark(PyObject *self, PyObject *arguments)
+FUNCTION(mark)
 {
-	unsigned long long next;
-	unsigned long address;
-	unsigned partition;
+	uint32_t partition = (uint32_t)py.number(arguments[1]);
+	uint64_t next = py.number(arguments[2]);
 
-	(void)self;
-	if (!py.parse(arguments, "kIK", &address, &partition, &next))
+	if (py.has_raised() != NULL)
 		return NULL;
-	return code_of(quorate_consumer_mark(HANDLE(address), partition, next));
+	return code_of(quorate_consumer_mark(handle_of(arguments[0]), partition, next));
 }
 
 /* ---- state machines ---- */
 
-static PyObject *submit(PyObject *self, PyObject *arguments)
+FUNCTION(submit)
 {
-	struct quorate_command command = {.size = sizeof(command)};
-	unsigned long long sequence;
-	PyObject *pending, *outcome;
-	unsigned long address;
-	ssize_t sender_bytes;
+	struct quorate_command command = {.size = sizeof(command),
+					  .sequence = py.number(arguments[5])};
+	const void *sender;
+	size_t sender_bytes;
 	uint64_t ticket;
 	int error;
 
-	(void)self;
-	if (!py.parse(arguments, "kOOy#z#K", &address, &pending, &outcome, &command.data,
-		      &command.size_bytes, &command.sender, &sender_bytes, &sequence))
+	if (py.has_raised() != NULL ||
+	    !read_bytes(arguments[3], &command.data, &command.size_bytes) ||
+	    !read_bytes(arguments[4], &sender, &sender_bytes))
 		return NULL;
-	command.sequence = sequence;
-	error = quorate_machine_submit(HANDLE(address), &command, 0, &ticket);
-	return error != QUORATE_OK || store(pending, ticket, outcome) ? code_of(error) : NULL;
+	command.sender = sender;
+	error = quorate_machine_submit(handle_of(arguments[0]), &command, 0, &ticket);
+	if (error == QUORATE_OK && !store(arguments[1], ticket, arguments[2]))
+		return NULL;
+	return code_of(error);
 }
 
-static PyObject *next_event(PyObject *self, PyObject *arguments)
+FUNCTION(next_event)
 {
 	const struct quorate_event *event;
-	PyObject *events, *object;
-	unsigned long address;
-	int error;
+	int error = quorate_machine_next(handle_of(arguments[0]), 0, &event);
 
-	(void)self;
-	if (!py.parse(arguments, "kO", &address, &events))
+	if (error == QUORATE_OK &&
+	    !append(arguments[1],
+		    py.build("iiNKKKKi", event->kind, event->error,
+			     py.bytes(event->data, (ssize_t)event->size_bytes),
+			     (unsigned long long)event->ticket, (unsigned long long)event->offset,
+			     (unsigned long long)event->time_ns, (unsigned long long)event->epoch,
+			     event->wants_reply)))
 		return NULL;
-	error = quorate_machine_next(HANDLE(address), 0, &event);
-	if (error != QUORATE_OK)
-		return code_of(error);
-	object = py.build("iiNKKKKi", event->kind, event->error,
-			  py.bytes(event->data, (ssize_t)event->size_bytes),
-			  (unsigned long long)event->ticket, (unsigned long long)event->offset,
-			  (unsigned long long)event->time_ns, (unsigned long long)event->epoch,
-			  event->wants_reply);
-	return append(events, object) ? code_of(QUORATE_OK) : NULL;
+	return code_of(error);
 }
 
 /* ---- the client ---- */
 
-static PyObject *notify(PyObject *self, PyObject *arguments)
+FUNCTION(notify)
 {
-	unsigned long long unanswered;
-	unsigned long address;
-
-	(void)self;
-	if (!py.parse(arguments, "kK", &address, &unanswered))
-		return NULL;
-	quorate_background_notify(HANDLE(address), unanswered);
+	quorate_background_notify(handle_of(arguments[0]), py.number(arguments[1]));
 	return code_of(QUORATE_OK);
 }
 
@@ -386,7 +392,6 @@ static void find_python(void)
 		memcpy(&py.new_tuple, &slot, sizeof(slot));
 	}
 }
-/* NOLINTEND(bugprone-macro-parentheses,performance-no-int-to-ptr) */
 
 /** For the package alone. Returns a new reference; NULL: no such function, or no CPython. */
 QUORATE_API PyObject *quorate_python_function(const char *name);
@@ -395,7 +400,7 @@ PyObject *quorate_python_function(const char *name)
 {
 #define METHOD(function)                                                                           \
 	{                                                                                          \
-#function, function, DP_PY_METH_VARARGS, NULL                                      \
+#function, function, DP_PY_METH_FASTCALL, NULL                                     \
 	}
 	static struct py_method methods[] = {
 		METHOD(send_records), METHOD(collect),	  METHOD(transaction_send),

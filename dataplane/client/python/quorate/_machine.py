@@ -45,7 +45,7 @@ class Context:
     """Append a record to another log, exactly once."""
     record = to_fields(value, key, headers, timestamp, -1 if partition is None else to_unsigned("partition", partition, 31))
     machine, name = self._checked_machine(), to_text("log", log)
-    machine._pump.call(machine._handle, lambda: machine._pump.calls.emit(machine._handle.pointer.value, name, record))
+    machine._pump.call(machine._handle, lambda: machine._pump.calls.emit(machine._handle.pointer.value, name, *record))
 
   def set_timer(self, time: datetime | int | None) -> None:
     """Let `on_timer` run at this time of the cluster, instead of any that was set before. An int is nanoseconds since 1970."""
@@ -204,14 +204,13 @@ class Machine(Resource, Generic[S]):
     """Returns the outcome, and an attempt for the pump."""
     data, name = to_bytes(command), None if sender is None else to_text("sender", sender)
     outcome: Outcome[Any] = Outcome(self._thread, True)
-    if sequence != 0:
-      to_unsigned("sequence", sequence, 64)
+    number = 0 if sequence == 0 else to_unsigned("sequence", sequence, 64)
 
     def attempt() -> object:
       if not self._commands:
         self._pump.check_process()
       self._check_running()
-      return self._pump.calls.submit(self._handle.pointer.value, self._commands, outcome, data, name, sequence)
+      return self._pump.calls.submit(self._handle.pointer.value, self._commands, outcome, data, name, number)
 
     return outcome, attempt
 

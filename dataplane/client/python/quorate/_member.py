@@ -40,7 +40,7 @@ class Member(Consumer):
     self._starts_at_end = settings.get("from") == "end"
     self._on_notice = on_notice
     commit = "explicit" if self._is_automatic else settings["commit"]
-    super().__init__(client, pump, log, {**settings, "commit": commit, "notices": on_notice is not None})
+    super().__init__(client, pump, log, {**settings, "commit": commit, "notices": bool(on_notice)})
 
   def mark(self, record: Record) -> None:
     """Mark this record, and all before it in its partition, for the next commit. Raise Fenced if the member no longer holds the partition."""
@@ -93,9 +93,11 @@ class Member(Consumer):
       logging.getLogger("quorate").warning("the group may get the last records of log %r again: %s", self.log, error)
 
   def _await_records(self, most: int, timeout: float | None) -> None:
+    if not self._on_notice:
+      return Consumer._await_records(self, most, timeout)
     start = time.monotonic()
     while True:
-      while self._on_notice and (notice := self._next_notice()):
+      while notice := self._next_notice():
         self._on_notice(notice)  # without the lock, so that it can mark and commit
       super()._await_records(most, time_left(timeout, start))
       if not self._notices:
@@ -137,7 +139,7 @@ class Member(Consumer):
 
   def _fill(self, most: int) -> int:
     self._mark_taken()
-    return 0 if self._notices else super()._fill(most)
+    return 0 if self._notices else Consumer._fill(self, most)  # super() would take a tenth of the time
 
   def _leave(self) -> None:
     if self._handle.closed or self._library.quorate_consumer_leave(self._consumer, 0) != AGAIN:

@@ -14,7 +14,7 @@ from ._errors import ConfigError, LibraryError, error_of
 
 Data = str | bytes | bytearray | memoryview
 Headers = Mapping[str, Data] | Iterable[tuple[str, Data]]
-Fields = tuple[bytes, bytes | None, tuple[tuple[bytes, bytes], ...], int, int]  # a record's value, key, headers, timestamp and partition, or -1
+Fields = tuple[bytes, bytes | None, tuple[tuple[tuple[bytes, bytes], ...], int, int] | None]  # value, key, and any headers, timestamp and partition or -1
 Address = int | None  # of a handle
 Setting = str | int | os.PathLike[str] | Iterable[str | int] | None
 
@@ -123,13 +123,15 @@ _SLOW = ("connect_async", "poll", "close", "trim", "transaction_outcome", "trans
 class Calls(NamedTuple):
   """The calls for each record, which native/calls.c has as built-in functions. Each takes the address of a handle, and returns the library's code."""
 
-  # Takes a dict, records, their deliveries, and the expected offset or -1. Adds the deliveries of the taken records to the dict, by sequence, and notifies.
-  send_records: Callable[[Address, dict[int, Any], tuple[Fields, ...], tuple[Any, ...], int], int]
+  # Takes a dict, the expected offset or None, and for each record its delivery and its three Fields. Adds the deliveries of the taken records to the dict,
+  # by sequence, and notifies.
+  send_records: Callable[..., int]
   # Takes that dict, the name of an attribute, another dict and a list. Removes each delivery that has a result from the first dict, and sets its attribute
   # to (partition, offset, None or the arguments of error_of). Appends the delivery to the list if it has failed, or if it is a key of the second dict.
   collect: Callable[[Address, dict[int, Any], str, dict[object, Any], list[Any]], int]
-  transaction_send: Callable[[Address, bytes, Fields], int]
-  emit: Callable[[Address, bytes, Fields], int]
+  # These two take a log's name, and the three Fields.
+  transaction_send: Callable[..., int]
+  emit: Callable[..., int]
   # Takes a limit, the class Record, and two lists. Appends records to the first, and (flags, partition, offset) of notices to the second.
   fetch: Callable[[Address, int, type, list[Any], list[tuple[int, int, int]]], int]
   mark: Callable[[Address, int, int], int]
@@ -193,8 +195,8 @@ def to_fields(value: Data, key: Data | None = None, headers: Headers | None = No
   if headers:
     items = headers.items() if isinstance(headers, (dict, Mapping)) else headers  # The test for a dict is the faster one.
     pairs = tuple([(name.encode("utf-8", "surrogateescape"), to_bytes(data)) for name, data in items])
-  return (value if type(value) is bytes else to_bytes(value), key if key is None or type(key) is bytes else to_bytes(key), pairs,
-          0 if timestamp is None else to_ns(timestamp), partition)
+  rest = (pairs, 0 if timestamp is None else to_ns(timestamp), partition) if pairs or timestamp is not None or partition >= 0 else None
+  return to_bytes(value), None if key is None else to_bytes(key), rest
 
 
 def to_ns(time: datetime | int) -> int:
@@ -210,7 +212,7 @@ def to_unsigned(name: str, number: int, bits: int) -> int:
     raise TypeError(f"{name} must be an int, not {type(number).__name__}")
   if not 0 <= number < 1 << bits:  # ctypes would wrap it
     raise ConfigError(f"invalid {name} {number}: use one from 0 to 2**{bits} - 1")
-  return number
+  return number.__index__()
 
 
 def to_text(name: str, value: Setting) -> bytes:

@@ -3,20 +3,18 @@
 from __future__ import annotations
 
 import contextlib
-import functools
 import logging
 from collections.abc import Iterable, Mapping
 from ctypes import byref, c_uint32, c_uint64
 from datetime import datetime
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from . import _native
 from ._errors import ConfigError, Error, NotFound, Timeout, UsageError, error_of
-from ._native import Data, Fields, Headers, Setting, to_fields
+from ._native import Data, Headers, Setting, to_fields
 from ._pump import AGAIN, Handle, Pump, Resource, block, is_interruption
 
 Failure = tuple[int, str, bool, int]  # the arguments of error_of
-AnyDelivery = TypeVar("AnyDelivery", bound="Delivery")
 INTERRUPTED_FLUSH_S = 1.0
 _warn = logging.getLogger("quorate").warning
 
@@ -40,9 +38,9 @@ class Delivery:
 
   __slots__ = ("_pump", "_outcome")
 
-  def __init__(self, pump: Pump) -> None:
-    self._pump = pump
-    self._outcome: tuple[int, int, Failure | None] | None = None  # partition, offset, failure
+  # The producer sets these, which is faster than a constructor.
+  _pump: Pump
+  _outcome: tuple[int, int, Failure | None] | None  # partition, offset, failure
 
   def done(self) -> bool:
     return self._outcome is not None
@@ -76,6 +74,7 @@ class Producer(Resource):
     self._pending: dict[int, Delivery] = {}
     self._failure: Failure | None = None  # since the last resume
     self._closing = False
+    self._delivery_class, self._send_records = Delivery, pump.calls.send_records
     self._partitions = c_uint32()
     pump.call(None, lambda: self._library.quorate_writer_open(pump.client, _native.to_text("log", log), _native.to_list(settings), byref(self._writer)))
 
@@ -89,15 +88,28 @@ class Producer(Resource):
   def send(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
            partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue a record, waiting only if the buffer is full. A str becomes UTF-8. After an Error, the producer has not taken the record."""
-    return self._send((to_fields(value, key, headers, timestamp, -1 if partition is None else self._checked(partition)),), (Delivery(self._pump),), -1, timeout)
+    pump, delivery, rest = self._pump, self._delivery_class(), None
+    delivery._pump, delivery._outcome = pump, None
+    if not (type(value) is bytes and (key is None or type(key) is bytes) and headers is None and timestamp is None and partition is None):
+      value, key, rest = to_fields(value, key, headers, timestamp, -1 if partition is None else self._checked(partition))
+    try:  # This is a short form of Pump.call, which only the first record of a burst, a wait or an error needs.
+      pump._lock.acquire()
+      if self._pending and not (self._closing or pump._failure or pump._stopping or pump._in_call):
+        if not self._send_records(self._writer.value, self._pending, None, delivery, value, key, rest):
+          return delivery
+    finally:
+      try:
+        pump._lock.release()
+      except RuntimeError:
+        pass
+    return self._send(None, [delivery, value, key, rest], timeout)
 
   def send_at(self, offset: int, records: Iterable[Data | Mapping[str, Any]], *, partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue records that the log stores all from `offset` on, or not at all: then the delivery raises Conflict.
 
     A record is a value, or a dict with `value` and any of `key`, `headers` and `timestamp`. A log with several partitions needs `partition`.
     """
-    batch = self._to_batch(records, partition)
-    return self._send(batch, tuple(Delivery(self._pump) for _ in batch), _native.to_unsigned("offset", offset, 63), timeout)
+    return self._send(_native.to_unsigned("offset", offset, 63), self._to_sends(records, partition), timeout)
 
   def fence(self, partition: int = 0, timeout: float | None = None) -> Fence:
     """Take the partition's fence. All other writers then get Fenced, until one of them takes or lifts the fence."""
@@ -178,32 +190,35 @@ class Producer(Resource):
     except Error as error:
       _warn("%s", error)
 
-  def _to_batch(self, records: Iterable[Data | Mapping[str, Any]], partition: int | None) -> tuple[Fields, ...]:
+  def _to_sends(self, records: Iterable[Data | Mapping[str, Any]], partition: int | None) -> list[Any]:
+    """A new delivery and the fields of each record, as Calls.send_records takes them."""
     if isinstance(records, (str, bytes, bytearray, memoryview, Mapping)) or not (listed := list(records)):
       raise ConfigError("records must be a list of at least one record")
-    number = -1 if partition is None else self._checked(partition)
-    return tuple(to_fields(**given, partition=number) if isinstance(given, Mapping) else to_fields(given, partition=number) for given in listed)
+    number, sends = -1 if partition is None else self._checked(partition), list[Any]()
+    for given in listed:
+      delivery = self._delivery_class()
+      delivery._pump, delivery._outcome = self._pump, None
+      sends += delivery, *(to_fields(**given, partition=number) if isinstance(given, Mapping) else to_fields(given, partition=number))
+    return sends
 
   def _checked(self, partition: int) -> int:
     if not 0 <= partition < 1 << 32:  # the library's number would wrap
       raise NotFound(f"log {self.log!r} has no partition {partition}: use 0 to {self.partitions - 1}")
     return partition
 
-  def _send(self, records: tuple[Fields, ...], deliveries: tuple[AnyDelivery, ...], offset: int, timeout: float | None) -> AnyDelivery:
+  def _send(self, offset: int | None, sends: list[Any], timeout: float | None) -> Delivery:
     """The library takes all these records or none. They share the first one's fate, so its delivery stands for all."""
-    pump = self._pump
-    try:  # This is a short form of Pump.call, which only the first record of a burst, a wait or an error needs.
-      pump._lock.acquire()
-      if self._pending and not (self._closing or pump._failure or pump._stopping or pump._in_call) and \
-         not pump.calls.send_records(self._writer.value, self._pending, records, deliveries, offset):
-        return deliveries[0]
-    finally:
-      try:
-        pump._lock.release()
-      except RuntimeError:
-        pass
-    pump.call(self._handle, functools.partial(self._try_send, records, deliveries, offset), timeout)
-    return deliveries[0]
+
+    def attempt() -> int:
+      self._pump.check_process()
+      if self._closing:
+        raise UsageError("the producer is closed: open a new one")
+      self._pump.chores.add(self._collect)  # this also keeps the producer alive while records are pending
+      return self._send_records(self._writer.value, self._pending, offset, *sends)
+
+    self._pump.call(self._handle, attempt, timeout, len(self._pending))
+    first: Delivery = sends[0]
+    return first
 
   async def _wait(self, handle: Handle | None, timeout: float | None) -> None:
     """Not quorate_writer_flush, which never finishes while other threads send."""
@@ -221,13 +236,6 @@ class Producer(Resource):
 
   def _count_partitions(self) -> object:
     return self._library.quorate_writer_partitions(self._writer, 0, self._partitions)
-
-  def _try_send(self, records: tuple[Fields, ...], deliveries: tuple[Delivery, ...], offset: int) -> int:
-    self._pump.check_process()
-    if self._closing:
-      raise UsageError("the producer is closed: open a new one")
-    self._pump.chores.add(self._collect)  # this also keeps the producer alive while records are pending
-    return self._pump.calls.send_records(self._writer.value, self._pending, records, deliveries, offset)
 
   def _release(self) -> None:
     if count := len(self._pending):

@@ -120,7 +120,7 @@ class Transaction:
            partition: int | None = None, timeout: float | None = None) -> None:
     """Add a record. Without a key or a partition, all records of this transaction for the log share one partition."""
     record = _native.to_fields(value, key, headers, timestamp, -1 if partition is None else to_unsigned("partition", partition, 32))
-    self._call(lambda pointer, name: self._pump.calls.transaction_send(pointer.value, name, record), timeout, to_text("log", log))
+    self._call(lambda pointer, name: self._pump.calls.transaction_send(pointer.value, name, *record), timeout, to_text("log", log))
 
   def expect(self, log: str, partition: int, offset: int, timeout: float | None = None) -> None:
     """Commit only if the partition ends at `offset`, or else raise Conflict. Call this before the partition's first record."""

@@ -31,7 +31,7 @@ from ._errors import Timeout
 from ._loop import LoopPump
 from ._machine import MachineStatus, S
 from ._member import Notice
-from ._native import Data, Fields, Headers, Setting, to_fields, to_unsigned
+from ._native import Data, Headers, Setting, to_unsigned
 from ._producer import Fence, Stored
 from ._pump import T, is_interruption, time_left
 from ._transactor import Part, State, Undecided
@@ -106,7 +106,7 @@ class Producer(_Mirror[_producer.Producer]):
 
   def __init__(self, inner: _producer.Producer) -> None:
     super().__init__(inner)
-    self.log = inner.log
+    self.log, inner._delivery_class = inner.log, Delivery
     self._queue: collections.OrderedDict[object, None] = collections.OrderedDict()  # a ticket for each waiting send
 
   @property
@@ -116,20 +116,20 @@ class Producer(_Mirror[_producer.Producer]):
   async def send(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
                  partition: int | None = None, timeout: float | None = None) -> Delivery:
     """Queue a record, waiting only if the buffer is full. Await the delivery for the record's place."""
-    records = (to_fields(value, key, headers, timestamp, -1 if partition is None else self._inner._checked(partition)),)
+    if headers is not None and not isinstance(headers, (dict, Mapping)):
+      headers = list(headers)  # an iterator would serve only the first attempt
     self._calls_left -= 1
     if self._calls_left >= 0 and not self._queue:  # the usual case avoids the cost of _send
       try:
-        return self._inner._send(records, (Delivery(self._pump),), -1, 0)
+        return self._inner.send(value, key=key, headers=headers, timestamp=timestamp, partition=partition, timeout=0)  # type: ignore[return-value]
       except Timeout:
         pass
-    return await self._send(records, -1, timeout)
+    return await self._send(None, self._inner._to_sends([{"value": value, "key": key, "headers": headers, "timestamp": timestamp}], partition), timeout)
 
   async def send_at(self, offset: int, records: Iterable[Data | Mapping[str, Any]], *, partition: int | None = None,
                     timeout: float | None = None) -> Delivery:
-    batch = self._inner._to_batch(records, partition)
     self._calls_left -= 1
-    return await self._send(batch, to_unsigned("offset", offset, 63), timeout)
+    return await self._send(to_unsigned("offset", offset, 63), self._inner._to_sends(records, partition), timeout)
 
   async def append(self, value: Data, *, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None,
                    partition: int | None = None) -> Stored:
@@ -160,15 +160,15 @@ class Producer(_Mirror[_producer.Producer]):
     if not is_interruption(kind):
       await self.close()
 
-  async def _send(self, records: tuple[Fields, ...], offset: int, timeout: float | None) -> Delivery:
+  async def _send(self, offset: int | None, sends: list[Any], timeout: float | None) -> Delivery:
     def attempt() -> Delivery:
       if next(iter(self._queue)) is not ticket and self._pump.is_open():
         raise Timeout
-      return self._inner._send(records, deliveries, offset, 0)
+      return cast(Delivery, self._inner._send(offset, sends, 0))
 
     if self._calls_left < 0:
       await self._share_loop()
-    ticket, deliveries = object(), tuple(Delivery(self._pump) for _ in records)
+    ticket = object()
     self._queue[ticket] = None
     try:
       return await self._pump.repeat(attempt, timeout)
