@@ -6,9 +6,9 @@ package quorate
 #include <quorate_records.h>
 
 // With the records' own type, cgo would search them for Go pointers in each call.
-static int fetch_records(struct quorate_consumer *consumer, uint8_t *ret_records, size_t max, size_t *ret_count)
+static int fetch_records(uintptr_t consumer, uint8_t *ret_records, size_t max, size_t *ret_count)
 {
-	return quorate_consumer_fetch(consumer, (struct quorate_record *)ret_records, max, 0, ret_count);
+	return quorate_consumer_fetch((void *)consumer, (void *)ret_records, max, 0, ret_count);
 }
 */
 import "C"
@@ -116,7 +116,7 @@ func (r *Consumer) fetch(ctx context.Context, records []Record, each func(*C.str
 	var count C.size_t
 	err := r.client.call(ctx, &r.closed, func() C.int {
 		r.markTakenLocked()
-		code := C.fetch_records(r.handle, (*C.uint8_t)(unsafe.Pointer(&fetched[0])), C.size_t(len(fetched)), &count)
+		code := C.fetch_records(number(unsafe.Pointer(r.handle)), (*C.uint8_t)(unsafe.Pointer(&fetched[0])), C.size_t(len(fetched)), &count)
 		for i := range fetched[:count] {
 			records[i] = recordOf(&fetched[i])
 			if each != nil {

@@ -7,17 +7,24 @@ package quorate
 #include <quorate_records.h>
 #include <stdlib.h>
 
-// Go may not store its pointers in a struct that it passes to C, so they arrive as arguments.
-static int send_record(struct quorate_client *client, struct quorate_writer *writer,
-		       struct quorate_record record, const uint8_t *value, const uint8_t *key)
-{
-	uint64_t unanswered = quorate_writer_pending(writer);
-	int error;
+// A record without its value and key. cgo would search a struct with pointers in each call.
+struct send {
+	uintptr_t client, writer, headers;
+	size_t value_bytes, key_bytes, header_count;
+	uint64_t timestamp_ns;
+	uint32_t flags, partition;
+};
 
-	record.value = value;
-	record.key = key;
-	error = quorate_writer_send(writer, &record, 0, NULL);
-	quorate_background_notify(client, unanswered);
+static int send_record(struct send send, const uint8_t *value, const uint8_t *key)
+{
+	struct quorate_writer *writer = (struct quorate_writer *)send.writer;
+	uint64_t unanswered = quorate_writer_pending(writer);
+	int error = quorate_writer_send(writer, QUORATE_RECORD(
+		.value = value, .value_bytes = send.value_bytes, .key = key, .key_bytes = send.key_bytes,
+		.headers = (const struct quorate_header *)send.headers, .header_count = send.header_count,
+		.timestamp_ns = send.timestamp_ns, .flags = send.flags, .partition = send.partition), 0, NULL);
+
+	quorate_background_notify((struct quorate_client *)send.client, unanswered);
 	return error;
 }
 */
@@ -114,13 +121,12 @@ func (p *Producer) countPartitions(ctx context.Context) error {
 // Send copies a record into the buffer, waiting only if that is full. Its partition is that of its
 // key; records without a key take turns. After an error, the producer has not taken the record.
 func (p *Producer) Send(ctx context.Context, record Record) (*Delivery, error) {
-	return p.send(ctx, &record, C.struct_quorate_record{})
+	return p.send(ctx, &record, 0, 0)
 }
 
 // SendTo is Send with a partition of the caller's choice.
 func (p *Producer) SendTo(ctx context.Context, partition uint32, record Record) (*Delivery, error) {
-	raw := C.struct_quorate_record{flags: C.QUORATE_RECORD_PARTITION, partition: C.uint32_t(partition)}
-	return p.send(ctx, &record, raw)
+	return p.send(ctx, &record, C.QUORATE_RECORD_PARTITION, partition)
 }
 
 // Append sends one record, and waits until it is durable.
@@ -175,20 +181,22 @@ func (p *Producer) Close(ctx context.Context) error {
 	return p.failure
 }
 
-func (p *Producer) send(ctx context.Context, record *Record, raw C.struct_quorate_record) (*Delivery, error) {
+func (p *Producer) send(ctx context.Context, record *Record, flags C.uint32_t, partition uint32) (*Delivery, error) {
 	ns, err := nanoseconds(record.Timestamp)
 	if err != nil {
 		return nil, err
 	}
-	raw.size, raw.timestamp_ns = C.sizeof_struct_quorate_record, C.uint64_t(ns)
-	raw.value_bytes, raw.key_bytes = C.size_t(len(record.Value)), C.size_t(len(record.Key))
+	raw := C.struct_send{value_bytes: C.size_t(len(record.Value)), key_bytes: C.size_t(len(record.Key)),
+		timestamp_ns: C.uint64_t(ns), flags: flags, partition: C.uint32_t(partition)}
 	if len(record.Headers) != 0 {
-		raw.headers, raw.header_count = copyHeaders(record.Headers), C.size_t(len(record.Headers))
-		defer C.free(unsafe.Pointer(raw.headers))
+		headers := copyHeaders(record.Headers)
+		defer C.free(unsafe.Pointer(headers))
+		raw.headers, raw.header_count = number(unsafe.Pointer(headers)), C.size_t(len(record.Headers))
 	}
 	var delivery *Delivery
 	attempt := func() C.int {
-		code := C.send_record(p.client.handle, p.handle, raw, address(record.Value), address(record.Key))
+		raw.client, raw.writer = number(unsafe.Pointer(p.client.handle)), number(unsafe.Pointer(p.handle))
+		code := C.send_record(raw, address(record.Value), address(record.Key))
 		if code == C.QUORATE_OK {
 			delivery = p.track()
 		}

@@ -34,6 +34,11 @@ func address(data []byte) *C.uint8_t {
 	return (*C.uint8_t)(unsafe.SliceData(data))
 }
 
+// number passes a pointer to C's memory without cgo's check, which takes as long as the call.
+func number(pointer unsafe.Pointer) C.uintptr_t {
+	return C.uintptr_t(uintptr(pointer))
+}
+
 // copyHeaders puts the array and its texts into one block of C memory, which the caller frees.
 func copyHeaders(headers []Header) *C.struct_quorate_header {
 	used := len(headers) * C.sizeof_struct_quorate_header

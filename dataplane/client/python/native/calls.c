@@ -20,9 +20,10 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#define RECORD_ITEMS 8	/* of the class Record */
-#define SEND_ITEMS 4	/* a delivery, and the fields of its record */
-#define RESULTS_MAX 64u /* in one call of the library */
+#define RECORD_TEXTS 3	 /* the first items of the class Record: value, key and headers */
+#define RECORD_NUMBERS 5 /* its other items */
+#define SEND_ITEMS 4	 /* a delivery, and the fields of its record */
+#define RESULTS_MAX 64u	 /* in one call of the library */
 #define NOTICES (QUORATE_NOTICE_GAINED | QUORATE_NOTICE_REVOKED | QUORATE_NOTICE_LOST)
 
 /* Only the package calls these functions, so most of them trust the count of their arguments. */
@@ -79,12 +80,12 @@ static PyObject *kept(PyObject *object)
 }
 
 /** Put new references into a tuple. An item that is NULL has raised an exception. */
-static bool fill(PyObject *tuple, PyObject *const *items, ssize_t count)
+static bool fill(PyObject *tuple, ssize_t first, PyObject *const *items, ssize_t count)
 {
 	bool is_whole = true;
 
 	for (ssize_t i = 0; i < count; i++)
-		is_whole &= items[i] != NULL && py.tuple_set(tuple, i, items[i]) == 0;
+		is_whole &= items[i] != NULL && py.tuple_set(tuple, first + i, items[i]) == 0;
 	return is_whole;
 }
 
@@ -190,7 +191,7 @@ static bool deliver(const struct quorate_result *result, const struct collection
 			     failure_of(result)};
 	PyObject *sequence = py.integer(result->sequence);
 	PyObject *outcome = py.tuple(3);
-	bool is_sound = sequence != NULL && outcome != NULL && fill(outcome, items, 3);
+	bool is_sound = sequence != NULL && outcome != NULL && fill(outcome, 0, items, 3);
 	PyObject *delivery = is_sound ? py.find(to->pending, sequence) : NULL;
 
 	if (delivery != NULL) {
@@ -270,23 +271,36 @@ static PyObject *headers_of(const struct quorate_record *record)
 	return pairs;
 }
 
-/** @param arguments  a tuple that holds a tuple of RECORD_ITEMS, which each record reuses. */
-static PyObject *record_of(const struct quorate_record *record, PyObject *type, PyObject *arguments)
-{
-	PyObject *items[RECORD_ITEMS] = {
-		py.bytes(record->value, (ssize_t)record->value_bytes),
-		record->key != NULL ? py.bytes(record->key, (ssize_t)record->key_bytes)
-				    : kept(py.none),
-		headers_of(record),
-		py.integer(record->partition),
-		py.integer(record->offset),
-		py.integer(record->timestamp_ns),
-		py.integer(record->append_time_ns),
-		py.integer((record->flags & QUORATE_RECORD_OPAQUE) != 0 ? record->count : 0)};
-	PyObject *object = fill(py.tuple_get(arguments, 0), items, RECORD_ITEMS)
-				   ? py.new_tuple(type, arguments, NULL)
-				   : NULL;
+/** Makes records from one tuple of items. A number that repeats stays in place. */
+struct record_maker {
+	PyObject *type;
+	PyObject *arguments; /* of tuple.__new__ */
+	PyObject *items;     /* the only one of those arguments */
+	uint64_t numbers[RECORD_NUMBERS];
+	bool is_filled;
+};
 
+static PyObject *record_of(struct record_maker *maker, const struct quorate_record *record)
+{
+	const uint64_t numbers[RECORD_NUMBERS] = {
+		record->partition, record->offset, record->timestamp_ns, record->append_time_ns,
+		(record->flags & QUORATE_RECORD_OPAQUE) != 0 ? record->count : 0};
+	PyObject *texts[RECORD_TEXTS] = {py.bytes(record->value, (ssize_t)record->value_bytes),
+					 record->key != NULL
+						 ? py.bytes(record->key, (ssize_t)record->key_bytes)
+						 : kept(py.none),
+					 headers_of(record)};
+	bool is_whole = fill(maker->items, 0, texts, RECORD_TEXTS);
+	PyObject *object;
+
+	for (ssize_t i = 0; is_whole && i < RECORD_NUMBERS; i++) {
+		if (!maker->is_filled || numbers[i] != maker->numbers[i])
+			is_whole = fill(maker->items, RECORD_TEXTS + i,
+					(PyObject *[]){py.integer(numbers[i])}, 1);
+		maker->numbers[i] = numbers[i];
+	}
+	maker->is_filled = true;
+	object = is_whole ? py.new_tuple(maker->type, maker->arguments, NULL) : NULL;
 	if (object != NULL)
 		py.untrack(object); /* It cannot be part of a cycle. */
 	return object;
@@ -302,7 +316,7 @@ FUNCTION(fetch)
 {
 	size_t most = py.number(arguments[1]);
 	struct quorate_record *records = malloc(most * sizeof(*records));
-	PyObject *scratch;
+	struct record_maker maker = {.type = arguments[2]};
 	size_t taken = 0;
 	bool is_sound;
 	int error;
@@ -311,15 +325,16 @@ FUNCTION(fetch)
 		return py.no_memory();
 	records->size = sizeof(*records);
 	error = quorate_consumer_fetch(handle_of(arguments[0]), records, most, 0, &taken);
-	scratch = py.build("(N)", py.tuple(RECORD_ITEMS));
-	is_sound = scratch != NULL;
+	maker.items = py.tuple(RECORD_TEXTS + RECORD_NUMBERS);
+	maker.arguments = py.build("(N)", maker.items);
+	is_sound = maker.arguments != NULL;
 	for (const struct quorate_record *next = records; is_sound && next < records + taken;
 	     next++) {
 		is_sound = (next->flags & NOTICES) != 0
 				   ? append(arguments[4], notice_of(next))
-				   : append(arguments[3], record_of(next, arguments[2], scratch));
+				   : append(arguments[3], record_of(&maker, next));
 	}
-	py.release(scratch);
+	py.release(maker.arguments);
 	free(records);
 	return is_sound ? code_of(error) : NULL;
 }

@@ -147,7 +147,7 @@ class Consumer(Resource):
       try:
         if code := self._pump.calls.fetch(self._consumer.value, most, Record, self._fetched, self._notices):
           return code
-      except MemoryError:
+      except (MemoryError, SystemError):
         self._pump.release(self._handle)  # Otherwise the next call would skip records.
         raise
       self._ended = not self._fetched and not self._notices
