@@ -53,9 +53,10 @@ int quorate_background_plan(struct quorate_client *client)
 
 void quorate_background_sleep(const struct quorate_client *client, int timeout_ms)
 {
-	if (timeout_ms != 0)
+	if (timeout_ms != 0) {
 		(void)poll(&(struct pollfd){.fd = client->event_fd, .events = POLLIN}, 1,
 			   timeout_ms);
+	}
 }
 
 void quorate_background_wake(struct quorate_client *client)

@@ -8,9 +8,11 @@
 #include <sys/types.h>
 
 #ifndef Py_PYTHON_H
+/* NOLINTBEGIN(readability-identifier-naming): these are Python's names */
 typedef struct py_object PyObject;
 typedef struct py_type PyTypeObject;
 typedef struct py_method PyMethodDef;
+/* NOLINTEND(readability-identifier-naming) */
 #endif
 
 #define DP_PY_METH_FASTCALL 0x80

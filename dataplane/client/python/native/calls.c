@@ -159,9 +159,10 @@ FUNCTION(send_records)
 		quorate_background_notify(writer->handle.client,
 					  taken != 0 ? writer->pending - taken : 0);
 	}
-	for (size_t i = 0; is_sound && i < taken; i++)
+	for (size_t i = 0; is_sound && i < taken; i++) {
 		is_sound = store(arguments[1], writer->next_sequence - taken + i,
 				 sends[i * SEND_ITEMS]);
+	}
 	for (size_t i = 0; i < record_count; i++)
 		free((void *)records[i].headers);
 	if (records != &lone)
@@ -294,9 +295,10 @@ static PyObject *record_of(struct record_maker *maker, const struct quorate_reco
 	PyObject *object;
 
 	for (ssize_t i = 0; is_whole && i < RECORD_NUMBERS; i++) {
-		if (!maker->is_filled || numbers[i] != maker->numbers[i])
+		if (!maker->is_filled || numbers[i] != maker->numbers[i]) {
 			is_whole = fill(maker->items, RECORD_TEXTS + i,
 					(PyObject *[]){py.integer(numbers[i])}, 1);
+		}
 		maker->numbers[i] = numbers[i];
 	}
 	maker->is_filled = true;
