@@ -1,8 +1,5 @@
 #!/usr/bin/env python3
-"""The bindings for Python and Go, against one secured cluster: their own tests, their agreement with the headers and with each other, and their manual.
-
-With --measure it prints the records per second of each instead.
-"""
+"""The bindings for Python and Go, against one secured cluster: their own tests, their agreement with the headers and with each other, and their manual."""
 
 import collections
 import contextlib
@@ -472,19 +469,6 @@ def transactions_manual(nodes):
     equal(run(DEBIAN_PYTHON, write("example.py", source), **nodes.environment()), output, "the output")
 
 
-def measure(nodes):
-  """records per second, with values of 100 bytes"""
-  with quorate.Client(nodes.endpoints(), nodes.name) as client:
-    value, count, start = bytes(100), 300_000, time.monotonic()
-    with client.producer("demo") as producer:
-      for _ in range(count):
-        producer.send(value)
-    middle = time.monotonic()
-    equal(sum(1 for _ in client.consumer("demo")), count, "records")
-    tap.diag(f"Python: send {count / (middle - start):.0f} records/s, iterate {count / (time.monotonic() - middle):.0f} records/s")
-  tap.diag(go("test", "-vet=off", "-run=^$", "-bench=.", "-benchtime=1x", "./tests"))
-
-
 @contextlib.contextmanager
 def make():
   logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2", "jobs:partitions=2", "left:partitions=2", "right", "rows:partitions=2",
@@ -505,8 +489,6 @@ PYTHON_TESTS = [
              r"^NAME .* ok$")]
 
 if __name__ == "__main__":
-  if sys.argv[1:] == ["--measure"]:
-    tap.run([measure], make)
   go_compiling()
   tap.run([
     *PYTHON_TESTS, pip_installs,

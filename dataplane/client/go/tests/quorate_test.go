@@ -597,25 +597,3 @@ func TestEcho(t *testing.T) {
 	}
 	equal(t, producer.Close(ctx), nil)
 }
-
-func BenchmarkMillionRecords(b *testing.B) {
-	const count = 1000000
-	client := connect(b)
-	before := must(client.Offsets(ctx, "demo"))
-	producer, record, start := must(client.Producer(ctx, "demo")), quorate.Record{Value: make([]byte, 100)}, time.Now()
-	rate := func(err error, unit string) {
-		b.ReportMetric(count/time.Since(must(start, err)).Seconds(), unit)
-		start = time.Now()
-	}
-	for i := 0; i < count; i++ {
-		must(producer.Send(ctx, record))
-	}
-	rate(producer.Close(ctx), "Send/s")
-	for _, batch := range []int{1, 256} {
-		consumer, records := must(client.Consumer(ctx, "demo", quorate.Resume(before))), make([]quorate.Record, batch)
-		for i := 0; i < count; {
-			i += must(consumer.Read(ctx, records))
-		}
-		rate(nil, fmt.Sprintf("Read%d/s", batch))
-	}
-}
