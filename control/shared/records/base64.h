@@ -6,6 +6,10 @@
 
 #include "consensus/base/codec.h"
 
+#define CTL_BASE64_BYTES(size_bytes) (((size_bytes) + 2) / 3 * 4)
+
+/** Write CTL_BASE64_BYTES digits, and return their end. */
+char *ctl_base64_write(char *to, struct qr_span bytes);
 /** Text to free(). */
 char *ctl_base64(struct qr_span bytes);
 /**

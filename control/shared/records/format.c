@@ -4,6 +4,7 @@
  */
 #include "control/shared/records/format.h"
 #include "control/shared/records/base64.h"
+#include "control/shared/records/blocks.h"
 
 #include <stdlib.h>
 
@@ -17,7 +18,7 @@ static inline void put_bytes(struct ctl_printer *printer, const char *const lead
 {
 	const struct qr_span bytes = {data, size_bytes};
 
-	if (ctl_printer_is_utf8(bytes)) {
+	if (ctl_block_is_utf8(bytes)) {
 		ctl_printer_put(printer, leads[0]);
 		ctl_printer_escaped(printer, bytes);
 	} else {
@@ -90,7 +91,7 @@ static bool put_text_field(struct ctl_printer *printer, struct qr_span bytes)
 {
 	bool is_text =
 		bytes.size_bytes == 0 ||
-		(memchr(bytes.data, '\0', bytes.size_bytes) == NULL && ctl_printer_is_utf8(bytes));
+		(memchr(bytes.data, '\0', bytes.size_bytes) == NULL && ctl_block_is_utf8(bytes));
 
 	ctl_printer_put(printer, ",");
 	if (is_text)

@@ -16,6 +16,7 @@
 #include <time.h>
 
 #define DAY_SECONDS 86400
+#define DAYS_BEFORE_1970 (146097 + 719468) /* from 1 March of the year -400 */
 #define TEXT_MAX 64
 #define DIGITS "0123456789"
 
@@ -32,23 +33,29 @@ struct written {
 	long zone_seconds; /* east of UTC */
 };
 
+static bool is_digit(char letter)
+{
+	return letter >= '0' && letter <= '9';
+}
+
 static bool take_sign(const char **at, const char *signs)
 {
-	if (**at == '\0' || strchr(signs, **at) == NULL)
-		return false;
-	(*at)++;
-	return true;
+	while (*signs != '\0' && *signs != **at)
+		signs++;
+	*at += *signs != '\0';
+	return *signs != '\0';
 }
 
 static bool take_number(const char **at, size_t digits_min, size_t digits_max, int *ret_number)
 {
-	size_t digits = strspn(*at, DIGITS);
+	size_t digits = 0;
 	int number = 0;
 
+	for (; digits < digits_max && is_digit((*at)[digits]); digits++)
+		number = number * 10 + (*at)[digits] - '0';
 	if (digits < digits_min)
 		return false;
-	for (size_t i = 0; i < digits && i < digits_max; i++)
-		number = number * 10 + *(*at)++ - '0';
+	*at += digits;
 	*ret_number = number;
 	return true;
 }
@@ -58,10 +65,10 @@ static qr_ns take_fraction(const char **at)
 {
 	qr_ns fraction = 0;
 
-	if ((**at != '.' && **at != ',') || strspn(*at + 1, DIGITS) == 0)
+	if ((**at != '.' && **at != ',') || !is_digit((*at)[1]))
 		return 0;
 	(*at)++;
-	for (qr_ns unit = QR_SECOND / 10; **at >= '0' && **at <= '9'; unit /= 10)
+	for (qr_ns unit = QR_SECOND / 10; is_digit(**at); unit /= 10)
 		fraction += unit * (qr_ns)(*(*at)++ - '0');
 	return fraction;
 }
@@ -141,16 +148,28 @@ static const char *find_offset(time_t shown, bool is_day, long *ret_seconds)
 	return NULL;
 }
 
+/* Days from 1970 to the first of a month, which counts from 0 to 12. timegm takes a lock. */
+static long days_before(int year, int month)
+{
+	/* Years begin in March, so that leap days come last. Adding 400 keeps them positive. */
+	long years = year + 400L - (month < 2);
+	long days = years * 365 + years / 4 - years / 100 + years / 400;
+
+	return days + (153 * ((month + 10) % 12) + 2) / 5 - DAYS_BEFORE_1970;
+}
+
 static const char *resolve(struct written *written, bool is_day, qr_ns *ret_moment)
 {
-	struct tm fields = written->fields;
+	const struct tm *fields = &written->fields;
+	long days = days_before(1900 + fields->tm_year, fields->tm_mon) + fields->tm_mday - 1;
+	time_t seconds = days * DAY_SECONDS + fields->tm_hour * 3600L + fields->tm_min * 60L +
+			 fields->tm_sec;
 	const char *problem = NULL;
-	time_t seconds;
 
-	fields.tm_sec = 0; /* 60 is a leap second, and counts as the next one */
-	seconds = timegm(&fields) + written->fields.tm_sec;
-	if (fields.tm_mon != written->fields.tm_mon || fields.tm_mday != written->fields.tm_mday ||
-	    fields.tm_min != written->fields.tm_min || written->fields.tm_sec > 60)
+	/* Second 60 is a leap second, and counts as the next one. */
+	if (fields->tm_mon < 0 || fields->tm_mon > 11 || fields->tm_mday < 1 ||
+	    days >= days_before(1900 + fields->tm_year, fields->tm_mon + 1) ||
+	    fields->tm_hour > 23 || fields->tm_min > 59 || fields->tm_sec > 60)
 		return "is not in the calendar: write YEAR-MONTH-DAY HOUR:MINUTE:SECOND";
 	if (!written->has_zone)
 		problem = find_offset(seconds, is_day, &written->zone_seconds);
@@ -210,16 +229,16 @@ static const char *parse_age(char *text, qr_ns now, qr_ns *ret_moment)
 
 static const char *parse_trimmed(char *text, qr_ns now, qr_ns *ret_moment)
 {
-	bool is_yesterday = strcasecmp(text, "yesterday") == 0;
 	size_t digits = strspn(text, DIGITS);
+	bool is_yesterday = digits == 0 && strcasecmp(text, "yesterday") == 0;
 	struct written written = {0};
 	const char *at = text;
 
-	if (strcasecmp(text, "now") == 0) {
+	if (digits == 0 && strcasecmp(text, "now") == 0) {
 		*ret_moment = now;
 		return NULL;
 	}
-	if (is_yesterday || strcasecmp(text, "today") == 0) {
+	if (is_yesterday || (digits == 0 && strcasecmp(text, "today") == 0)) {
 		written = day_of(now, is_yesterday);
 		return resolve(&written, true, ret_moment);
 	}

@@ -7,17 +7,20 @@
 #include "consensus/base/assert.h"
 #include "control/shared/base/plain.h"
 #include "control/shared/base/terminal.h"
-#include "control/shared/records/words.h"
+#include "control/shared/records/base64.h"
+#include "control/shared/records/blocks.h"
 
-#include <nettle/base64.h>
 #include <stdio.h>
 
 #define ESCAPE_MAX_BYTES 6
 #define SLICE_BYTES ((size_t)1536) /* a multiple of three, so that base64 pads only the last */
-#define SECOND_BYTES (sizeof("2026-01-31T11:00:00.") - 1)
+#define TIME_BYTES (sizeof("2026-01-31T11:00:00.123456789Z") - 1)
+#define DAY_NS (86400 * QR_SECOND)
+#define SLACK_BYTES ((size_t)2 * CTL_BLOCK_BYTES) /* that ctl_block_mark may overwrite */
 #define DIGITS_MAX 20
 
-_Static_assert(ESCAPE_MAX_BYTES *SLICE_BYTES <= CTL_PRINTER_BYTES, "a slice always fits");
+_Static_assert(ESCAPE_MAX_BYTES *SLICE_BYTES + SLACK_BYTES <= CTL_PRINTER_BYTES,
+	       "a slice always fits");
 
 /* In compact text, the bytes from CODE_FIRST on stand for these. UTF-8 has no such bytes. */
 static const uint8_t coded[4] = {'\0', '\n', '"', '\\'};
@@ -29,7 +32,7 @@ void ctl_printer_init(struct ctl_printer *printer, ctl_printer_write_fn *write, 
 	printer->write = write;
 	printer->context = context;
 	printer->spare_bytes = SIZE_MAX;
-	printer->seconds[0].number = printer->seconds[1].number = UINT64_MAX;
+	printer->days[0].number = printer->days[1].number = UINT64_MAX;
 }
 
 void ctl_printer_write_file(void *context, const void *data, size_t size_bytes)
@@ -70,34 +73,10 @@ static struct qr_span take_slice(struct qr_span *text)
 	return slice;
 }
 
-/**
- * Copy bytes, and put `mark` before each that is a quote or a `mark`. JSON inside a record has a
- * quote every few bytes, so none costs a branch.
- */
-static inline char *mark_quotes(char *to, const uint8_t *data, size_t size_bytes, char mark)
-{
-	if (size_bytes == CTL_WORD_BYTES &&
-	    (ctl_word_find(ctl_word_load(data), '"') |
-	     ctl_word_find(ctl_word_load(data), (uint8_t)mark)) == 0)
-		return mempcpy(to, data, size_bytes);
-#pragma GCC unroll 8
-	for (size_t i = 0; i < size_bytes; i++) {
-		char byte = (char)data[i];
-
-		*to = mark;
-		to += (byte == '"') | (byte == mark);
-		*to++ = byte;
-	}
-	return to;
-}
-
 /* ---- numbers and base64 ---- */
 
-static void put_digits(struct ctl_printer *printer, uint64_t number, size_t count)
+static inline void write_digits(char *to, uint64_t number, size_t count)
 {
-	char *to = make_room(printer, count);
-
-	printer->used_bytes += count;
 	for (; count-- > 0; number /= 10)
 		to[count] = (char)('0' + number % 10);
 }
@@ -108,55 +87,45 @@ void ctl_printer_number(struct ctl_printer *printer, uint64_t number)
 
 	for (uint64_t power = 10; count < DIGITS_MAX && number >= power; power *= 10)
 		count++;
-	put_digits(printer, number, count);
+	write_digits(make_room(printer, count), number, count);
+	printer->used_bytes += count;
 }
 
 void ctl_printer_time(struct ctl_printer *printer, qr_ns time, unsigned column)
 {
-	struct ctl_printer_second *second = &printer->seconds[column];
+	struct ctl_printer_day *day = &printer->days[column];
+	uint32_t seconds = (uint32_t)(time % DAY_NS / QR_SECOND);
+	char *to = make_room(printer, TIME_BYTES);
 
-	if (second->number != time / QR_SECOND) {
-		*second = (struct ctl_printer_second){time / QR_SECOND,
-						      ctl_moment_text(time, 1, false)};
-	}
-	advance_to(printer,
-		   mempcpy(make_room(printer, SECOND_BYTES), second->shown.text, SECOND_BYTES));
-	put_digits(printer, time % QR_SECOND, 9);
-	ctl_printer_put(printer, "Z");
+	if (day->number != time / DAY_NS)
+		*day = (struct ctl_printer_day){time / DAY_NS, ctl_moment_text(time, 9, false)};
+	memcpy(to, day->shown.text, TIME_BYTES);
+	write_digits(to + strlen("2026-01-31T"), seconds / 3600, 2);
+	write_digits(to + strlen("2026-01-31T11:"), seconds / 60 % 60, 2);
+	write_digits(to + strlen("2026-01-31T11:00:"), seconds % 60, 2);
+	write_digits(to + strlen("2026-01-31T11:00:00."), time % QR_SECOND / 100000, 4);
+	write_digits(to + strlen("2026-01-31T11:00:00.1234"), time % 100000, 5);
+	advance_to(printer, to + TIME_BYTES);
 }
 
 void ctl_printer_base64(struct ctl_printer *printer, struct qr_span bytes)
 {
 	for (size_t at = 0; at < bytes.size_bytes; at += SLICE_BYTES) {
 		size_t size_bytes = qr_earlier(SLICE_BYTES, bytes.size_bytes - at);
-		char *to = make_room(printer, BASE64_ENCODE_RAW_LENGTH(size_bytes));
+		char *to = make_room(printer, CTL_BASE64_BYTES(size_bytes));
 
-		base64_encode_raw(to, size_bytes, bytes.data + at);
-		advance_to(printer, to + BASE64_ENCODE_RAW_LENGTH(size_bytes));
+		advance_to(printer,
+			   ctl_base64_write(to, (struct qr_span){bytes.data + at, size_bytes}));
 	}
 }
 
 /* ---- JSON ---- */
 
-bool ctl_printer_is_utf8(struct qr_span bytes)
+static bool is_printable_block(const void *at, size_t left_bytes)
 {
-	for (size_t at = 0, length; at < bytes.size_bytes; at += length) {
-		length = 1;
-		if (bytes.data[at] >= 0x80) {
-			(void)ctl_terminal_point((const char *)bytes.data + at,
-						 bytes.size_bytes - at, &length);
-			if (length == 1)
-				return false;
-		} else if (bytes.size_bytes - at >= CTL_WORD_BYTES) {
-			length = ctl_word_before(ctl_word_load(bytes.data + at) & CTL_WORD_TOPS);
-		}
-	}
-	return true;
-}
+	const ctl_lanes block = (ctl_lanes)ctl_block_load(at, left_bytes);
 
-static bool is_printable_word(const void *at, size_t left_bytes)
-{
-	return left_bytes >= CTL_WORD_BYTES && ctl_word_find_unprintable(ctl_word_load(at)) == 0;
+	return ctl_block_mask((block < ' ') | (block == 0x7f)) == 0;
 }
 
 static bool is_printable(uint8_t byte)
@@ -175,8 +144,8 @@ static inline char *escape_character(char *to, const uint8_t **at, size_t left_b
 		*from < 0x80 ? *from : ctl_terminal_point((const char *)from, left_bytes, &length);
 
 	*at += length;
-	if (is_printable(*from))
-		return mark_quotes(to, from, 1, '\\');
+	if (*from == '"' || *from == '\\')
+		*to++ = '\\';
 	if (!ctl_plain_is_hidden(point)) {
 		memcpy(to, from, left_bytes >= 4 ? 4 : length);
 		return to + length;
@@ -193,22 +162,31 @@ static inline char *escape_character(char *to, const uint8_t **at, size_t left_b
 	return to;
 }
 
+/** Finds control characters, and what may begin another character of ctl_plain_is_hidden. */
+static inline unsigned find_hidden(ctl_block block)
+{
+	/* Half of the Arabic letters begin with 0xd8, and only U+061C continues with 0x9c. */
+	return ctl_block_mask((block < ' ') | (block == 0x7f) | (block == 0xc2) | (block == 0xe2)) |
+	       (ctl_block_mask(block == 0xd8) & (ctl_block_mask(block == 0x9c) >> 1 | 0x8000));
+}
+
 static char *escape_slice(char *to, struct qr_span slice)
 {
 	const uint8_t *end = slice.data + slice.size_bytes;
 
 	for (const uint8_t *at = slice.data; at < end;) {
-		uint64_t found;
+		const ctl_block block = ctl_block_load(at, (size_t)(end - at));
+		unsigned found = find_hidden(block);
 
-		if (!is_printable(*at) || end - at < CTL_WORD_BYTES) {
-			to = escape_character(to, &at, (size_t)(end - at));
-		} else if ((found = ctl_word_find_unprintable(ctl_word_load(at))) == 0) {
-			to = mark_quotes(to, at, CTL_WORD_BYTES, '\\');
-			at += CTL_WORD_BYTES;
-		} else {
-			to = mark_quotes(to, at, ctl_word_before(found), '\\');
-			at += ctl_word_before(found);
+		if (found == 0) {
+			to = ctl_block_mark(to, block, CTL_BLOCK_BYTES, '\\');
+			at += CTL_BLOCK_BYTES;
+			continue;
 		}
+		to = ctl_block_mark(to, block, ctl_block_before(found), '\\');
+		at += ctl_block_before(found);
+		if (at < end)
+			to = escape_character(to, &at, (size_t)(end - at));
 	}
 	return to;
 }
@@ -229,7 +207,7 @@ void ctl_printer_escaped(struct ctl_printer *printer, struct qr_span text)
 {
 	while (text.size_bytes != 0) {
 		struct qr_span slice = take_slice(&text);
-		char *to = make_room(printer, ESCAPE_MAX_BYTES * slice.size_bytes);
+		char *to = make_room(printer, ESCAPE_MAX_BYTES * slice.size_bytes + SLACK_BYTES);
 		char *end = escape_slice(to, slice);
 		size_t added_bytes = (size_t)(end - to) - slice.size_bytes;
 
@@ -251,15 +229,15 @@ size_t ctl_printer_expand(const char **compact, char *buffer, size_t room_bytes)
 	size_t used_bytes = 0;
 
 	while (at < end) {
-		char text[CTL_WORD_BYTES];
+		char text[ESCAPE_MAX_BYTES];
 		const uint8_t *next = at + 1;
 		size_t size_bytes = 1;
 
-		if (is_printable_word(at,
-				      qr_earlier((size_t)(end - at), room_bytes - used_bytes))) {
-			memcpy(buffer + used_bytes, at, CTL_WORD_BYTES);
-			used_bytes += CTL_WORD_BYTES;
-			at += CTL_WORD_BYTES;
+		if (is_printable_block(at,
+				       qr_earlier((size_t)(end - at), room_bytes - used_bytes))) {
+			memcpy(buffer + used_bytes, at, CTL_BLOCK_BYTES);
+			used_bytes += CTL_BLOCK_BYTES;
+			at += CTL_BLOCK_BYTES;
 			continue;
 		}
 		text[0] = (char)*at;
@@ -334,11 +312,11 @@ static bool is_formula(struct qr_span text)
 /* Some spreadsheets separate fields by ';'. */
 static bool needs_quotes(struct qr_span text)
 {
-	static const bool separates[UINT8_MAX + 1] = {
-		[','] = 1, [';'] = 1, ['"'] = 1, ['\t'] = 1, ['\r'] = 1, ['\n'] = 1};
+	for (size_t at = 0; at < text.size_bytes; at += CTL_BLOCK_BYTES) {
+		const ctl_block block = ctl_block_load(text.data + at, text.size_bytes - at);
 
-	for (size_t i = 0; i < text.size_bytes; i++) {
-		if (separates[text.data[i]])
+		if (ctl_block_mask((block == ',') | (block == ';') | (block == '"') |
+				   (block == '\t') | (block == '\r') | (block == '\n')) != 0)
 			return true;
 	}
 	return false;
@@ -348,12 +326,15 @@ void ctl_printer_write_quoted(void *context, const void *data, size_t size_bytes
 {
 	for (struct qr_span text = {data, size_bytes}; text.size_bytes != 0;) {
 		struct qr_span slice = take_slice(&text);
-		char *to = make_room(context, 2 * slice.size_bytes);
-		size_t at = 0;
+		char *to = make_room(context, 2 * slice.size_bytes + SLACK_BYTES);
 
-		for (; slice.size_bytes - at >= CTL_WORD_BYTES; at += CTL_WORD_BYTES)
-			to = mark_quotes(to, slice.data + at, CTL_WORD_BYTES, '"');
-		advance_to(context, mark_quotes(to, slice.data + at, slice.size_bytes - at, '"'));
+		for (size_t at = 0; at < slice.size_bytes; at += CTL_BLOCK_BYTES) {
+			size_t part_bytes = qr_earlier(slice.size_bytes - at, CTL_BLOCK_BYTES);
+
+			to = ctl_block_mark(to, ctl_block_load(slice.data + at, part_bytes),
+					    part_bytes, '"');
+		}
+		advance_to(context, to);
 	}
 }
 

@@ -24,10 +24,10 @@ struct ctl_printer {
 	size_t written_bytes;  /* so far */
 	size_t deferred_bytes; /* that ctl_printer_expand will add to those */
 	size_t used_bytes;
-	struct ctl_printer_second {
+	struct ctl_printer_day {
 		uint64_t number;
 		struct ctl_moment_text shown;
-	} seconds[2]; /* that were printed last: records have two times, which change slowly */
+	} days[2]; /* that were printed last: records have two times, which change slowly */
 	char buffer[CTL_PRINTER_BYTES];
 };
 
@@ -49,11 +49,10 @@ static inline void ctl_printer_put(struct ctl_printer *printer, const char *text
 }
 
 void ctl_printer_number(struct ctl_printer *printer, uint64_t number);
-/** As ctl_moment_text in UTC, with nine decimals. @param column  0 or 1: the second to reuse. */
+/** As ctl_moment_text in UTC, with nine decimals. @param column  0 or 1: the date to reuse. */
 void ctl_printer_time(struct ctl_printer *printer, qr_ns time, unsigned column);
 void ctl_printer_base64(struct ctl_printer *printer, struct qr_span bytes);
 
-bool ctl_printer_is_utf8(struct qr_span bytes);
 /** Print UTF-8 as the inside of a JSON string. */
 void ctl_printer_escaped(struct ctl_printer *printer, struct qr_span text);
 /**

@@ -6,7 +6,7 @@
 
 #include "consensus/base/assert.h"
 #include "control/shared/base/terminal.h"
-#include "control/shared/records/words.h"
+#include "control/shared/records/blocks.h"
 
 #include <ctype.h>
 
@@ -45,49 +45,66 @@ static bool is_unit(const uint8_t *at, const uint8_t *end)
 	       isxdigit(at[3]) && isxdigit(at[4]) && isxdigit(at[5]);
 }
 
-/** Skip an escape of six bytes, a character of ASCII, or a run of other characters. */
-static const uint8_t *skip_character(struct ctl_scanner *scanner, const uint8_t *at)
+static const uint8_t *fail_utf8(struct ctl_scanner *scanner, const uint8_t *at)
 {
-	const uint8_t *end = end_of(scanner);
-	size_t length;
-
-	if (*at == '\\')
-		return is_unit(at, end) ? at + UNIT_BYTES : fail(scanner, at, "a valid escape");
-	if (*at < 0x80)
-		return *at >= ' ' ? at + 1 : fail(scanner, at, "an escape for a control character");
-	for (; at < end && *at >= 0x80; at += length) {
-		(void)ctl_terminal_point((const char *)at, (size_t)(end - at), &length);
-		if (length == 1)
+	for (size_t length;; at += length) {
+		QR_ASSERT(at < end_of(scanner));
+		(void)ctl_terminal_point((const char *)at, (size_t)(end_of(scanner) - at), &length);
+		if (length == 1 && *at >= 0x80)
 			return fail(scanner, at, "UTF-8");
 	}
-	return at;
+}
+
+/** Skip the rest of a string that has escapes, or characters beyond ASCII. */
+static const uint8_t *skip_characters(struct ctl_scanner *scanner, const uint8_t *first)
+{
+	const uint8_t *end = end_of(scanner);
+	const uint8_t *at = first;
+	ctl_block all = {0};
+
+	while (at < end) {
+		const ctl_block block = ctl_block_load(at, (size_t)(end - at));
+		const struct ctl_block_escapes escapes =
+			ctl_block_find_escapes(at, (size_t)(end - at), block);
+		unsigned stops = escapes.others | ctl_block_mask(block < ' ');
+
+		all |= block;
+		if (stops == 0) {
+			at += escapes.size_bytes;
+			continue;
+		}
+		at += ctl_block_before(stops);
+		if (at == end || *at == '"')
+			break;
+		if (*at != '\\')
+			return fail(scanner, at, "an escape for a control character");
+		if (end - at >= 2 && meanings[at[1]] != 0) {
+			at += 2;
+		} else if (is_unit(at, end)) {
+			at += UNIT_BYTES;
+		} else {
+			return fail(scanner, at, "a valid escape");
+		}
+	}
+	if (ctl_block_mask((ctl_lanes)all) != 0 &&
+	    !ctl_block_is_utf8((struct qr_span){first, (size_t)(at - first)}))
+		return fail_utf8(scanner, first);
+	return at < end ? at + 1 : fail(scanner, end, "'\"'");
 }
 
 static inline const uint8_t *skip_string(struct ctl_scanner *scanner, const uint8_t *at)
 {
 	const uint8_t *end = end_of(scanner);
 
-	for (at++; at < end;) {
-		if (end - at >= CTL_WORD_BYTES) {
-			uint64_t word = ctl_word_load(at);
-			uint64_t found = ctl_word_find_unprintable(word) |
-					 ctl_word_find(word, '"') | ctl_word_find(word, '\\');
+	for (at++;; at += CTL_BLOCK_BYTES) {
+		const ctl_lanes block = (ctl_lanes)ctl_block_load(at, (size_t)(end - at));
+		unsigned found = ctl_block_mask((block == '"') | (block == '\\') | (block < ' '));
 
-			if (found == 0) {
-				at += CTL_WORD_BYTES;
-				continue;
-			}
-			at += ctl_word_before(found);
-		}
-		if (*at == '"')
-			return at + 1;
-		if (*at == '\\' && end - at >= 2 && meanings[at[1]] != 0) {
-			at += 2;
-		} else if ((at = skip_character(scanner, at)) == NULL) {
-			return NULL;
+		if (found != 0) {
+			at += ctl_block_before(found);
+			return at < end && *at == '"' ? at + 1 : skip_characters(scanner, at);
 		}
 	}
-	return fail(scanner, end, "'\"'");
 }
 
 /** Unlike the others, it accepts the end of the text as its first byte. */
@@ -316,23 +333,30 @@ size_t ctl_scanner_unescape(struct qr_span string, uint8_t *ret_bytes)
 	uint8_t *to = ret_bytes;
 
 	QR_ASSERT(string.size_bytes >= 2 && string.data[0] == '"' && *end == '"');
+	if (memchr(string.data, '\\', string.size_bytes) == NULL) {
+		memcpy(to, string.data + 1, string.size_bytes - 2);
+		return string.size_bytes - 2;
+	}
 	for (const uint8_t *at = string.data + 1; at < end;) {
-		size_t length;
+		size_t left_bytes = (size_t)(end - at);
+		const ctl_block block = ctl_block_load(at, left_bytes);
+		const struct ctl_block_escapes escapes =
+			ctl_block_find_escapes(at, left_bytes, block);
+		size_t length = qr_earlier(escapes.size_bytes, ctl_block_before(escapes.others));
+		unsigned dropped = escapes.of_quotes & ((1u << length) - 1);
+		uint8_t last[CTL_BLOCK_BYTES];
 
-		if (end - at >= CTL_WORD_BYTES) {
-			uint64_t found = ctl_word_find(ctl_word_load(at), '\\');
-
-			length = ctl_word_before(found);
-			memcpy(to, at, CTL_WORD_BYTES);
-			to += length;
-			at += length;
-			if (found == 0)
-				continue;
+		if (left_bytes < CTL_BLOCK_BYTES) {
+			(void)ctl_block_drop(last, block, dropped);
+			to = mempcpy(to, last, length - (size_t)__builtin_popcount(dropped));
+		} else {
+			to = ctl_block_drop(to, block, dropped) - (CTL_BLOCK_BYTES - length);
 		}
-		if (*at != '\\') {
-			*to++ = *at++;
+		if (escapes.others == 0) {
+			at += escapes.size_bytes;
 			continue;
 		}
+		at += length;
 		length = take_escape(&at, end, to);
 		if (length == 0)
 			return SIZE_MAX;

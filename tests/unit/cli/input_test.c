@@ -6,6 +6,7 @@
 #include "consensus/base/prng.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "control/shared/records/blocks.h"
 #include "control/shared/records/format.h"
 #include "control/shared/records/scanner.h"
 #include "tests/unit/unit.h"
@@ -278,6 +279,58 @@ static void a_long_value_is_printed_in_slices(void **state)
 	round_trip(&sent);
 }
 
+static void every_character_survives_at_every_place_in_a_block(void **state)
+{
+	static const char *const pieces[] = {
+		"\"", "\"",	      "\\", "\\",	"a",	    "n",
+		"\n", "\x7f",	      "é",  "\xc2\x9b", "\xd8\x9c", "\xd8\xa7",
+		"€",  "\xe2\x81\xa6", "😀"};
+	static char value[3 * 0x10000];
+	struct qr_prng prng;
+	char *to = value;
+
+	(void)state;
+	choices.is_json = true;
+	for (unsigned point = 0x80; point < 0xd800; point++) {
+		if (point >= 0x800)
+			*to++ = (char)(0xe0 | point >> 12);
+		*to++ = (char)(point < 0x800 ? 0xc0 | point >> 6 : 0x80 | (point >> 6 & 0x3f));
+		*to++ = (char)(0x80 | (point & 0x3f));
+	}
+	round_trip(QUORATE_RECORD(.value = value, .value_bytes = (size_t)(to - value)));
+	qr_prng_init(&prng, 22);
+	for (unsigned round = 0; round < 10000; round++) {
+		size_t kinds = 1 + round % (sizeof(pieces) / sizeof(pieces[0]));
+
+		for (to = value; to < value + round % 53;)
+			to = stpcpy(to, pieces[qr_prng_below(&prng, kinds)]);
+		round_trip(QUORATE_RECORD(.value = value, .value_bytes = (size_t)(to - value)));
+	}
+}
+
+static void malformed_utf8_is_found_at_every_place_in_a_block(void **state)
+{
+	static const uint8_t edges[] = {'a',  0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc1, 0xc2,
+					0xdf, 0xe0, 0xec, 0xed, 0xef, 0xf0, 0xf3, 0xf4, 0xf5};
+	const size_t count = sizeof(edges);
+
+	(void)state;
+	for (size_t n = 0; n < count * count * count * count * 4; n++) {
+		size_t before = 12 + n % 23;
+		size_t size_bytes = before + 4 + n % 3;
+		uint8_t text[48];
+		json_t *string;
+
+		memset(text, 'a', sizeof(text));
+		for (size_t i = 0, rest = n / 4; i < 4; i++, rest /= count)
+			text[before + i] = edges[rest % count];
+		string = json_stringn((const char *)text, size_bytes);
+		assert_int_equal(ctl_block_is_utf8((struct qr_span){text, size_bytes}),
+				 string != NULL);
+		json_decref(string);
+	}
+}
+
 static void expect_row(const struct quorate_record *sent, const char *wanted)
 {
 	size_t size_bytes;
@@ -349,6 +402,10 @@ int main(void)
 		cmocka_unit_test(a_row_keeps_text_from_becoming_a_formula),
 		cmocka_unit_test_setup_teardown(any_record_survives_json, begin, begin),
 		cmocka_unit_test_setup_teardown(a_long_value_is_printed_in_slices, begin, begin),
+		cmocka_unit_test_setup_teardown(every_character_survives_at_every_place_in_a_block,
+						begin, begin),
+		cmocka_unit_test_setup_teardown(malformed_utf8_is_found_at_every_place_in_a_block,
+						begin, begin),
 	};
 
 	return cmocka_run_group_tests_name("cli/input", tests, NULL, NULL);

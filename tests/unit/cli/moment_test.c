@@ -6,6 +6,7 @@
 #include "consensus/base/prng.h"
 #include "tests/unit/unit.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -142,9 +143,31 @@ static void what_is_printed_reads_back(void **state)
 	}
 }
 
+static void every_day_agrees_with_the_c_library(void **state)
+{
+	(void)state;
+	for (int n = 0; n < 292 * 14 * 33; n++) {
+		const int month = n / 33 % 14;
+		struct tm fields = {
+			.tm_year = 70 + n / 33 / 14, .tm_mon = month - 1, .tm_mday = n % 33};
+		char text[48];
+		time_t seconds;
+
+		(void)snprintf(text, sizeof(text), "%d-%d-%dT00:00Z", 1900 + fields.tm_year, month,
+			       n % 33);
+		seconds = timegm(&fields);
+		if (fields.tm_mon == month - 1) {
+			expect(text, (qr_ns)seconds * SECOND);
+		} else {
+			expect_refusal(text, "calendar");
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(every_day_agrees_with_the_c_library),
 		cmocka_unit_test(all_spellings_of_a_time_agree),
 		cmocka_unit_test(days_fractions_and_edges),
 		cmocka_unit_test(what_is_unclear_is_refused),

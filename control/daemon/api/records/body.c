@@ -6,6 +6,7 @@
 
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
+#include "control/shared/records/blocks.h"
 #include "dataplane/client/internal/records.h"
 #include "dataplane/host/text.h"
 
@@ -42,23 +43,76 @@ static struct qr_span trim(struct qr_span text)
 	return text;
 }
 
-/* Copy the string that starts at `at`, with its quotes. Returns the place after it. */
-static size_t copy_string(struct qr_span json, size_t at, uint8_t **to)
+/** The lanes from each opening quote up to its closing one, which is not included. */
+static unsigned find_strings(unsigned quotes, bool begins_inside)
 {
-	size_t end = at + 1;
+	for (unsigned shift = 1; shift < CTL_BLOCK_BYTES; shift *= 2)
+		quotes ^= quotes << shift;
+	return begins_inside ? ~quotes : quotes;
+}
 
-	while (end < json.size_bytes && json.data[end] != '"')
-		end += json.data[end] == '\\' ? 2 : 1;
-	end = end < json.size_bytes ? end + 1 : json.size_bytes;
-	memcpy(*to, json.data + at, end - at);
-	*to += end - at;
-	return end;
+/** Copy whole blocks of a string's inside, up to one with its end or an unusual escape. */
+static size_t copy_inside(struct qr_span json, size_t at, uint8_t **to)
+{
+	const size_t first = at;
+
+	while (json.size_bytes - at >= CTL_BLOCK_BYTES) {
+		const struct ctl_block_escapes escapes =
+			ctl_block_find_escapes(json.data + at, CTL_BLOCK_BYTES,
+					       ctl_block_load(json.data + at, CTL_BLOCK_BYTES));
+
+		if (escapes.others != 0)
+			break;
+		at += escapes.size_bytes;
+	}
+	*to = mempcpy(*to, json.data + first, at - first);
+	return at;
+}
+
+/*
+ * Copy the string that starts at `at`, with its quotes, and return the place after it. In a nested
+ * value, continue up to a bracket or white space, but skip a space after a comma or a colon.
+ */
+static size_t copy_strings(struct qr_span json, size_t at, uint8_t **to, bool is_nested)
+{
+	bool is_inside = false;
+
+	while (at < json.size_bytes) {
+		const ctl_block block = ctl_block_load(json.data + at, json.size_bytes - at);
+		unsigned backslashes = ctl_block_mask(block == '\\');
+		unsigned pairs = backslashes & ctl_block_mask(block == '"') >> 1;
+		unsigned quotes = ctl_block_mask(block == '"') ^ pairs << 1;
+		unsigned strings = find_strings(quotes, is_inside);
+		unsigned spaces = ctl_block_mask(block == ' ') & ~strings &
+				  ctl_block_mask((block == ',') | (block == ':')) << 1;
+		unsigned ends = ctl_block_mask(((block | 0x20) == '{') | ((block | 0x20) == '}') |
+					       (block <= ' '));
+		unsigned stops = is_nested ? ends & ~strings & ~spaces : (quotes & ~strings) << 1;
+		size_t size_bytes = qr_earlier(ctl_block_before(stops | (backslashes ^ pairs)),
+					       json.size_bytes - at);
+
+		*to = ctl_block_drop(*to, block, spaces & ((1u << size_bytes) - 1)) -
+		      (CTL_BLOCK_BYTES - size_bytes);
+		at += size_bytes;
+		if ((stops >> size_bytes & 1) != 0)
+			break;
+		if (size_bytes != 0)
+			is_inside = (strings >> (size_bytes - 1) & 1) != 0;
+		if (size_bytes < CTL_BLOCK_BYTES) { /* any other escape, or the end */
+			size_bytes = qr_earlier(2, json.size_bytes - at);
+			*to = mempcpy(*to, json.data + at, size_bytes);
+			at += size_bytes;
+		}
+		if (is_inside && quotes == 0)
+			at = copy_inside(json, at, to);
+	}
+	return at;
 }
 
 /*
  * Write each element of an array, or else each value of a series, as one line without white space.
  * A space stays between two words, so what is not JSON remains so, and fails as a line.
- * @param lines  has room for twice the input.
+ * @param lines  has room for twice the input, and a block.
  * @return the bytes written; SIZE_MAX: the array is broken.
  */
 static size_t flatten(struct qr_span json, uint8_t *lines)
@@ -86,7 +140,7 @@ static size_t flatten(struct qr_span json, uint8_t *lines)
 			*to++ = gap;
 		gap = 0;
 		if (byte == '"') {
-			at = copy_string(json, at, &to);
+			at = copy_strings(json, at, &to, depth != 0);
 		} else {
 			depth += byte == '{' || byte == '[';
 			depth -= depth > 0 && ends_value(byte);
@@ -214,7 +268,7 @@ enum qr_error ctl_body_parse(struct ctl_body *body, struct qr_span bytes)
 			return refuse(body, QR_MALFORMED, 1, encoding_problem);
 	}
 	if (body->type == CTL_BODY_JSON) {
-		lines = ctl_heap_take(2 * bytes.size_bytes + 1, 1);
+		lines = ctl_heap_take(2 * bytes.size_bytes + CTL_BLOCK_BYTES, 1);
 		bytes = (struct qr_span){lines, flatten(bytes, lines)};
 	}
 	if (bytes.size_bytes == SIZE_MAX) {
