@@ -275,6 +275,19 @@ def sequels(site):
             equal(answer.status, 416, "the status for trimmed records")
 
 
+def sticky(site):
+    """Records without a key fill one partition after the other, and each request begins with the next."""
+    log = Log(site, "sticky", 8)
+    log.add(b"first")
+    answers = [log.add(b"a\nb\nc") for _ in range(8)]
+    equal(sorted((one[0][0], one[0][2], len(one)) for one in answers), [(partition, 3, 1) for partition in range(8)], "small requests")
+    lines = [b"%0999d" % number for number in range(150)]
+    ranges = log.add(b"\n".join(lines))
+    equal(sorted(count for _, _, count in ranges), [20, 65, 65], "a request of 150 KB")
+    stored = [log.values(partition=partition, **{"from": offset}) for partition, offset, _ in ranges]
+    equal([value.encode() for values in sorted(stored) for value in values], lines, "its records")
+
+
 def conditions(site):
     """A condition names the real end, and of many racing writers one wins; a fence shuts HTTP out."""
     log = Log(site, "conditions")
@@ -528,5 +541,5 @@ def outage(site):
 
 
 if __name__ == "__main__":
-    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, sequels, conditions, idempotency, created_again, waiting, groups,
+    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, sequels, sticky, conditions, idempotency, created_again, waiting, groups,
              groups_from_the_end, more_partitions, lost_right, strangers, bounds, on_the_page, outage], lambda: callers.site("both"))

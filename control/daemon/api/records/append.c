@@ -8,8 +8,10 @@
 #include "control/daemon/api/records/body.h"
 #include "control/daemon/api/records/records.h"
 
+#include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 
+#include "consensus/base/assert.h"
 #include "consensus/wire/transactions.h"
 #include "control/daemon/http/media.h"
 
@@ -18,6 +20,7 @@
 
 #define RESULTS_AT_ONCE 256
 #define BUFFER_BYTES "4194304"
+#define STICKY_BYTES (64u << 10) /* of records without a key, before the next partition's turn */
 
 /** Consecutive offsets of one partition. */
 struct run {
@@ -29,10 +32,11 @@ struct run {
 struct appending {
 	const struct ctl_http_call *call;
 	struct ctl_body body;
-	uint64_t partition; /* UINT64_MAX: the writer chooses */
+	uint64_t partition; /* UINT64_MAX: the key chooses, or the lease's turn */
 	uint64_t expected;  /* UINT64_MAX: any offset */
 	struct run *runs;
 	size_t run_count;
+	size_t sticky_bytes; /* that may still go to the partition whose turn it is */
 	uint64_t stored;
 	uint64_t in_doubt;
 	uint64_t end; /* of the partition, after a conflict */
@@ -217,19 +221,69 @@ static void note_result(struct appending *appending, const struct quorate_result
 	}
 }
 
-static void send_all(struct appending *appending, struct quorate_writer *writer)
+/* The writer takes a single record, or a conditional batch, whole or not at all. */
+static int send_whole(const struct appending *appending, struct quorate_writer *writer,
+		      const struct quorate_record *records, size_t count)
 {
-	const struct ctl_batch *batch = &appending->body.batch;
-	struct quorate_result results[RESULTS_AT_ONCE];
-	size_t sent = 0;
-	size_t count;
+	size_t taken;
 	int error;
 
 	do {
-		error = quorate_writer_send_many(writer, batch->records + sent, batch->count - sent,
-						 CTL_RECORDS_SLICE_MS, &count);
-		sent += count;
+		error = quorate_writer_send_many(writer, records, count, CTL_RECORDS_SLICE_MS,
+						 &taken);
+		QR_ASSERT(taken == (error == QUORATE_OK ? count : 0));
 	} while (ctl_records_keeps_waiting(appending->call, error));
+	return error;
+}
+
+/*
+ * Each partition that a request uses costs an entry and a write on every replica. So records
+ * without a key stay in one partition until it has had its share, or would make them wait.
+ */
+static int send_keyless(struct appending *appending, struct ctl_lease *lease,
+			struct quorate_record record)
+{
+	size_t size_bytes = WIRE_RECORD_PREFIX_BYTES + record.value_bytes;
+	int error = QUORATE_AGAIN;
+	uint32_t count;
+
+	record.flags = QUORATE_RECORD_PARTITION;
+	record.partition = lease->turn;
+	if (size_bytes <= appending->sticky_bytes)
+		error = quorate_writer_send(lease->writer, &record, 0, NULL);
+	if (error == QUORATE_AGAIN) {
+		do {
+			error = quorate_writer_partitions(lease->writer, CTL_RECORDS_SLICE_MS,
+							  &count);
+		} while (ctl_records_keeps_waiting(appending->call, error));
+		if (error != QUORATE_OK)
+			return error;
+		record.partition = lease->turn = (lease->turn + 1) % count;
+		appending->sticky_bytes = STICKY_BYTES;
+		error = send_whole(appending, lease->writer, &record, 1);
+	}
+	appending->sticky_bytes -= qr_earlier(size_bytes, appending->sticky_bytes);
+	return error;
+}
+
+static void send_all(struct appending *appending, struct ctl_lease *lease)
+{
+	const struct ctl_batch *batch = &appending->body.batch;
+	size_t count = appending->expected != UINT64_MAX ? batch->count : 1;
+	struct quorate_writer *writer = lease->writer;
+	struct quorate_result results[RESULTS_AT_ONCE];
+	int error = QUORATE_OK;
+	size_t sent = 0;
+
+	appending->sticky_bytes = 0;
+	while (error == QUORATE_OK && sent < batch->count) {
+		const struct quorate_record *next = &batch->records[sent];
+
+		error = next->flags == 0 && next->key == NULL
+				? send_keyless(appending, lease, *next)
+				: send_whole(appending, writer, next, count);
+		sent += error == QUORATE_OK ? count : 0;
+	}
 	note_error(appending, error);
 	appending->runs = ctl_heap_resize(appending->runs, sent + 1, sizeof(*appending->runs));
 	results[0].size = sizeof(results[0]);
@@ -247,6 +301,8 @@ static void send_all(struct appending *appending, struct quorate_writer *writer)
 static void try_append(struct appending *appending, struct ctl_lease *lease)
 {
 	if (lease->writer == NULL) {
+		/* New writers must not all begin with the same partition. */
+		lease->turn = (uint32_t)(ctl_clock_now() / 1000);
 		note_error(appending,
 			   quorate_writer_open(
 				   lease->client, lease->log,
@@ -254,7 +310,7 @@ static void try_append(struct appending *appending, struct ctl_lease *lease)
 				   &lease->writer));
 	}
 	if (appending->error == QUORATE_OK)
-		send_all(appending, lease->writer);
+		send_all(appending, lease);
 	if (appending->error == QUORATE_CONFLICT) {
 		quorate_writer_resume(lease->writer);
 	} else if (appending->error != QUORATE_OK) {

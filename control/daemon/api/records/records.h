@@ -86,6 +86,7 @@ struct ctl_lease {
 	struct quorate_client *client;
 	struct quorate_writer *writer; /* of `log`, and stays open between requests; or NULL */
 	struct quorate_transactor *transactor; /* likewise */
+	uint32_t turn; /* the partition of the writer's latest record without a key */
 	struct ctl_sequel sequel;
 	char log[WIRE_NAME_MAX + 1];
 
