@@ -453,6 +453,13 @@ void wire_put_search(struct qr_writer *writer, qr_group group, const struct wire
 /** Consume the SEARCH that ends a datagram, like wire_next_fence. Errors: QR_MALFORMED. */
 QR_MUST_USE enum qr_error wire_next_search(struct qr_reader *rest, struct wire_search *ret_search);
 
+/*
+ * In the request number of a TAIL: ask for a start lease. A leader that grants it clears the bit.
+ * No requested trim and no close is then appended for WIRE_START_LEASE_MS from the TAIL's arrival.
+ */
+#define WIRE_REQUEST_START_LEASE ((uint64_t)1 << 63)
+#define WIRE_START_LEASE_MS 500u
+
 /** TAIL: the log's end, linearizable (ReadIndex, thesis §6.4). Leader only. */
 struct wire_tail {
 	uint64_t request;

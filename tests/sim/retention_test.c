@@ -3,6 +3,7 @@
  */
 #include "consensus/wire/rows.h"
 #include "dataplane/node/group/life.h"
+#include "dataplane/node/leader/leader.h"
 #include "dataplane/node/status/status.h"
 #include "tests/sim/story.h"
 
@@ -945,6 +946,63 @@ static void a_slow_follower_delays_retention_within_a_bound(void **state)
 	story_end(story);
 }
 
+static bool leases_start(const struct story *story, qr_node node)
+{
+	return dp_retain_lease_start(story->world.nodes[node].core, story_group(story, node));
+}
+
+/** Request a trim until it is appended, which must take a whole lease from `leased_ns`. */
+static void trim_after_lease(struct story *story, qr_offset before, qr_ns leased_ns)
+{
+	qr_node leader = story_leader(story);
+	struct dp_core *core = story->world.nodes[leader].core;
+	struct dp_group *group = story_group(story, leader);
+
+	while (dp_retain_request(core, group, before) == QR_BUSY &&
+	       group->partition->cutoff.offset != before) {
+		if (group->partition->applied >= group->status->term_start)
+			assert_false(leases_start(story, leader));
+		story_wait(story, leased_ns + 5 * STORY_SECOND, STORY_STEP_NS, "the trim");
+	}
+	assert_true(story->world.now_ns >= leased_ns + WIRE_START_LEASE_MS * STORY_MS * 7 / 8);
+	STORY_AWAIT(story, dp_retain_request(core, group, before) == QR_OK);
+}
+
+static void a_trim_waits_for_the_start_leases_of_every_leader(void **state)
+{
+	struct story *story = story_create(31, 3);
+	qr_node leader;
+	qr_ns leased_ns;
+
+	(void)state;
+	story->plan.level = WIRE_LEVEL_0_6_0;
+	story_begin(story);
+	story_run(story, STORY_SECOND);
+	leader = story_leader(story);
+	assert_true(leases_start(story, leader));
+	trim_after_lease(story, 1, story->world.now_ns);
+	STORY_AWAIT(story, leases_start(story, leader));
+	leased_ns = story->world.now_ns;
+	dp_group_step(story->world.nodes[leader].core, story_group(story, leader),
+		      &(struct qr_event){.kind = QR_EVENT_TRANSFER});
+	sim_node_wake(&story->world, leader);
+	STORY_AWAIT(story,
+		    sim_oracle_leader(&story->world, 1) != 0 && story_leader(story) != leader);
+	trim_after_lease(story, 2, leased_ns);
+	story_end(story);
+}
+
+static void no_start_is_leased_before_the_upgrade_is_confirmed(void **state)
+{
+	struct story *story = story_create(32, 3);
+
+	(void)state;
+	story->plan.level = WIRE_LEVEL_0_6_0 - 1;
+	story_begin(story);
+	assert_false(leases_start(story, story_leader(story)));
+	story_end(story);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -979,6 +1037,8 @@ int main(void)
 		cmocka_unit_test(a_full_log_goes_on_when_what_it_holds_is_old_enough),
 		cmocka_unit_test(a_leader_of_full_followers_takes_nothing),
 		cmocka_unit_test(a_slow_follower_delays_retention_within_a_bound),
+		cmocka_unit_test(a_trim_waits_for_the_start_leases_of_every_leader),
+		cmocka_unit_test(no_start_is_leased_before_the_upgrade_is_confirmed),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@ import os
 import signal
 import socket
 import subprocess
+import time
 import urllib.parse
 
 import tap
@@ -273,6 +274,25 @@ def sequels(site):
             equal([one["offset"] for one in answer.json["records"]], [before], "the page after a trim")
         else:
             equal(answer.status, 416, "the status for trimmed records")
+    # The second page gets a start lease, so the third asks no node unless the trim has waited.
+    log.add(b"7\n8\n9", partition=0)
+    time.sleep(1)  # after a trim that had to wait, the leader grants none for so long
+    _, at, _ = page(page("start", 1)[1], 1)
+    site.change("post", "/v1/logs/sequels/trim?confirm=sequels", {"partition": 0, "before_offset": 8})
+    equal(log.get(limit=1, **{"from": at}).status, 416, "the status for records that were trimmed under a lease")
+
+
+def long_sequels(site):
+    """Pages return each record once while their consumer gives way to one with a larger buffer."""
+    log = Log(site, "wide", 20)
+    lines = [b"%01999d" % number for number in range(1500)]
+    log.add(b"\n".join(lines))
+    values, at, more = [], "start", True
+    while more:
+        answer = log.get({"Accept": "text/plain"}, limit=100, **{"from": at})
+        values += answer.body.splitlines()
+        at, more = answer.headers["Quorate-Next"], answer.headers["Quorate-More"] == "true"
+    check(sorted(values) == lines, f"{len(values)} records")
 
 
 def sticky(site):
@@ -541,5 +561,5 @@ def outage(site):
 
 
 if __name__ == "__main__":
-    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, sequels, sticky, conditions, idempotency, created_again, waiting, groups,
+    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, sequels, long_sequels, sticky, conditions, idempotency, created_again, waiting, groups,
              groups_from_the_end, more_partitions, lost_right, strangers, bounds, on_the_page, outage], lambda: callers.site("both"))

@@ -32,6 +32,7 @@ struct quorate_query {
 	qr_ns retry_ns; /* the machine had no room for the question; else UINT64_MAX */
 	uint64_t start;
 	uint64_t end;
+	qr_ns lease_until_ns; /* of the start lease that is wanted, and then granted; 0: none */
 };
 
 /* ---- any query ---- */
@@ -217,6 +218,8 @@ static void on_answer(void *context, const struct dp_answer *answer)
 		return;
 	query->start = answer->tail.start;
 	query->end = answer->tail.end;
+	if ((answer->tail.request & WIRE_REQUEST_START_LEASE) != 0)
+		query->lease_until_ns = 0;
 	/* The next question goes straight to the node that leads now. */
 	found = dp_lookup_known(client, query->log, query->partition);
 	if (found != NULL && found->group == query->question.group)
@@ -243,6 +246,7 @@ static bool find_partition(struct quorate_query *query)
 	}
 	query->was_found = true;
 	query->question = dp_question_for(query->client, dp_location_of(found), on_answer, query);
+	query->question.leases_start = query->lease_until_ns != 0;
 	return true;
 }
 
@@ -282,6 +286,21 @@ int quorate_tail_async(struct quorate_client *client, const char *log, uint32_t 
 	const struct quorate_query query = on_partition(client, TAIL, log, partition);
 
 	return start_copy(&query, ret_query);
+}
+
+int dp_admin_lease_start(struct quorate_client *client, const char *log, uint32_t partition,
+			 struct quorate_query **ret_query)
+{
+	struct quorate_query query = on_partition(client, TAIL, log, partition);
+
+	/* The lease ends an eighth early here, in case the leader's clock runs faster. */
+	query.lease_until_ns = dp_time_now() + WIRE_START_LEASE_MS * QR_MS / 8 * 7;
+	return start_copy(&query, ret_query);
+}
+
+qr_ns dp_admin_start_leased_until(const struct quorate_query *query)
+{
+	return query->outcome.error == QUORATE_OK ? query->lease_until_ns : 0;
 }
 
 int quorate_tail_wait(struct quorate_query *query, int timeout_ms, uint64_t *ret_start,

@@ -47,6 +47,12 @@ int dp_lookup_all(struct quorate_client *client, struct dp_lookup_state *lookup,
 struct dp_client *dp_admin_machine(const struct quorate_client *client);
 qr_ns dp_admin_timeout_ns(const struct quorate_client *client);
 
+/** Like quorate_tail_async, but also ask the leader to put off trims for a moment. */
+int dp_admin_lease_start(struct quorate_client *client, const char *log, uint32_t partition,
+			 struct quorate_query **ret_query);
+/** No trim or deletion takes effect before this time of CLOCK_MONOTONIC. 0: there is no lease. */
+qr_ns dp_admin_start_leased_until(const struct quorate_query *query);
+
 /** Create a client that is not interruptible, and start to connect. Errors set quorate_reason. */
 int dp_connect_start(const struct quorate_options *options, const struct dp_identity *identity,
 		     struct quorate_client **ret_client);

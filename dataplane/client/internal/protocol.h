@@ -246,6 +246,7 @@ struct dp_question {
 	uint32_t first;		   /* DESCRIBE, STATUS: paging */
 	uint64_t time_ns;	   /* dp_client_ask_time: since 1970 */
 	struct wire_search search; /* TAIL */
+	bool leases_start;	   /* TAIL: see WIRE_REQUEST_START_LEASE */
 	qr_ns timeout_ns;
 	dp_answer_fn on_answer;
 	void *context;

@@ -244,7 +244,8 @@ static bool choose(const struct dp_client *client, struct dp_pending *pending, q
 static void put(struct qr_writer *writer, struct dp_pending *pending)
 {
 	const struct wire_status status = {pending->request, pending->question.first};
-	const struct wire_tail tail = {pending->request};
+	const struct wire_tail tail = {
+		pending->request | (pending->question.leases_start ? WIRE_REQUEST_START_LEASE : 0)};
 
 	if (pending->type == WIRE_DESCRIBE) {
 		pending->describe.request = pending->request | WIRE_REQUEST_CELLS;
@@ -490,7 +491,7 @@ static enum qr_error receive_tail(struct dp_client *client, qr_node from,
 
 	if (error != QR_OK)
 		return error;
-	pending = dp_pending_find(client, WIRE_TAIL, tail->request);
+	pending = dp_pending_find(client, WIRE_TAIL, tail->request & ~WIRE_REQUEST_START_LEASE);
 	if (pending == NULL || pending->question.group != message->group)
 		return QR_STALE;
 	if (pending->searches && (tail->status == QR_OK || (tail->status == QR_DENIED &&

@@ -40,6 +40,7 @@ static void role_changed(struct dp_core *core, struct dp_group *group)
 	if (group->status->role == QR_ROLE_LEADER) {
 		group->elections++;
 		group->leader.tenure_ns = core->now_ns;
+		group->leader.start_leased_ns = core->now_ns;
 		for (uint32_t p = 0; p < core->peer_count; p++)
 			group->links[p].moved_ns = 0; /* see dp_replicate_advances */
 		return;

@@ -55,12 +55,14 @@ struct dp_leader {
 		uint64_t old_ns;
 		uint64_t young_ns;
 	} offloaded_expiry;
-	qr_ns cut_ns;		  /* when this leader last raised the cutoff */
-	qr_ns trimmed_ns;	  /* when it last moved the start */
-	qr_index archive_wanted;  /* the trim that waits for the archive; 0: none */
-	qr_ns archive_kept_up_ns; /* when no trim waited, or a mark last arrived */
-	qr_index deletion_index;  /* a deletion waits until the archive has this entry, */
-	qr_ns deletion_until_ns;  /* but not beyond this time */
+	qr_ns start_leased_ns; /* the latest start lease, or the election, was at this time */
+	qr_ns start_unleased_until_ns; /* a trim or a close waits, so no start lease is granted */
+	qr_ns cut_ns;		       /* when this leader last raised the cutoff */
+	qr_ns trimmed_ns;	       /* when it last moved the start */
+	qr_index archive_wanted;       /* the trim that waits for the archive; 0: none */
+	qr_ns archive_kept_up_ns;      /* when no trim waited, or a mark last arrived */
+	qr_index deletion_index;       /* a deletion waits until the archive has this entry, */
+	qr_ns deletion_until_ns;       /* but not beyond this time */
 
 	/* leader/bulk.c */
 	TAILQ_ENTRY(dp_group) queue_link;

@@ -264,6 +264,7 @@ static void a_closed_log_answers_a_repeated_trim(void **state)
 	assert_int_equal(offer(WIRE_CHUNK_RECORDS, KEYED), QR_OK);
 	dp_append_flush(rig->core, group());
 	peer_agree(rig);
+	group()->leader.start_leased_ns = 0; /* The election was long ago. */
 	assert_int_equal(dp_retain_request(rig->core, group(), 1), QR_BUSY);
 	assert_int_equal(close_log(), QR_BUSY);
 	peer_agree(rig);

@@ -7,7 +7,7 @@
  *
  * The next page may continue that first consumer (clients.c). Its ends are then out of date, so a
  * new consumer takes over when it reaches them. What it has read ahead may have been deleted since,
- * so such a page asks for the starts of the partitions that it has used.
+ * so it continues only under a start lease from each partition, which serves many pages.
  *
  * An undecided transaction in one partition stops the merge of all. So the second consumer takes
  * over then too, and returns the other partitions' records without an order between them.
@@ -37,6 +37,9 @@
 #include <string.h>
 
 #define PAGE_BYTES ((size_t)1 << 20)
+#define BUFFER_BYTES ((size_t)2 << 20)		   /* of a consumer */
+#define WIDE_BUFFER_BYTES ((size_t)8 << 20)	   /* at most, after pages have used up a buffer */
+#define PARTITION_BUFFER_BYTES ((size_t)128 << 10) /* of that, for each partition */
 #define BURST_BYTES ((size_t)64 << 10) /* of a stream, between two checks of the caller's rights */
 #define SEARCH_NS (2 * QR_SECOND)      /* then a page ends, though its filter has found little */
 #define LAST_NS (20 * QR_SECOND)       /* to find the last N records, before the first page */
@@ -75,8 +78,7 @@ struct reading {
 	qr_ns in_line_ns;  /* since when it waits for a turn; 0: it does not */
 	size_t kept_bytes; /* of the budget, for the text that is being sent */
 	qr_ns printed_ns;  /* of that text */
-	uint64_t *resumed; /* the offsets at which it has continued a consumer; or NULL */
-	size_t resumed_count;
+	struct ctl_paging paging;
 	bool may_continue; /* a later page may take the consumer */
 	bool has_old_ends; /* an earlier page has opened the consumer */
 	bool has_turn;
@@ -134,9 +136,12 @@ static int create_consumer(const struct reading *reading, const char *position, 
 			   const char *value, struct quorate_consumer **ret_consumer)
 {
 	char *offsets = ctl_heap_print("%s", position);
+	char buffer_bytes[24];
 	char log_id[24];
 	int error;
 
+	(void)snprintf(buffer_bytes, sizeof(buffer_bytes), "%zu",
+		       reading->is_following ? BUFFER_BYTES : reading->paging.buffer_bytes);
 	(void)snprintf(log_id, sizeof(log_id), "%" PRIu64, ctl_positions_cut_id(offsets));
 	if (offsets[0] != '\0' && strchr(offsets, ':') == NULL) { /* a word, or a single offset */
 		start = "from";
@@ -146,7 +151,8 @@ static int create_consumer(const struct reading *reading, const char *position, 
 		reading->lease->client, reading->lease->log,
 		QUORATE_LIST("partitions", reading->partitions, "deleted", reading->deleted,
 			     "isolation", reading->uncommitted ? "uncommitted" : "committed",
-			     "buffer_bytes", "2097152", reading->is_following ? "follow" : "order",
+			     "buffer_bytes", buffer_bytes,
+			     reading->is_following ? "follow" : "order",
 			     reading->is_following ? "yes" : "time", "log_id", log_id, "offsets",
 			     value == offsets ? "" : offsets, start, value),
 		ret_consumer);
@@ -172,6 +178,7 @@ static int open_consumer(struct reading *reading, const char *position, const ch
 	reading->consumer = consumer;
 	reading->may_continue = !reading->is_following && reading->since_ns == 0;
 	reading->has_old_ends = false;
+	reading->paging.leased_until_ns = 0; /* it covers no partition that had ended */
 	return QUORATE_OK;
 }
 
@@ -208,9 +215,59 @@ static void leave_sequel(struct reading *reading, const char *position)
 	if (!reading->may_continue || reading->printed_ns != 0 || !has_more(reading))
 		return;
 	QR_ASSERT(reading->lease->sequel.consumer == NULL && !reading->is_following);
-	reading->lease->sequel =
-		(struct ctl_sequel){reading->consumer, sequel_name(reading, position)};
+	reading->paging.sent_bytes += reading->size_bytes;
+	reading->lease->sequel = (struct ctl_sequel){
+		reading->consumer, sequel_name(reading, position), reading->paging};
 	reading->consumer = NULL;
+}
+
+/** Returns true if the log still has all records that the consumer may have read ahead. */
+static bool lease_starts(struct reading *reading)
+{
+	size_t count = quorate_consumer_partitions(reading->consumer);
+	struct quorate_query **queries = ctl_heap_take(count, sizeof(void *));
+	qr_ns until_ns = UINT64_MAX;
+	bool has_all = true;
+
+	for (size_t i = 0; i < count && has_all; i++) {
+		struct quorate_position at = position_at(reading, i);
+
+		has_all = at.next >= at.end ||
+			  dp_admin_lease_start(reading->lease->client, reading->lease->log,
+					       at.partition, &queries[i]) == QUORATE_OK;
+	}
+	for (size_t i = 0; i < count; i++) {
+		uint64_t start;
+		uint64_t end;
+
+		if (has_all && queries[i] != NULL) {
+			has_all = quorate_tail_wait(queries[i], START_MS, &start, &end) ==
+					  QUORATE_OK &&
+				  start <= position_at(reading, i).next;
+			until_ns = qr_earlier(until_ns, dp_admin_start_leased_until(queries[i]));
+		}
+		quorate_query_close(queries[i]);
+	}
+	free(queries);
+	reading->paging.leased_until_ns = has_all ? until_ns : 0;
+	return has_all;
+}
+
+/*
+ * With a small share of the buffer, a merge reads each entry in several requests, one after the
+ * other. A caller that keeps paging is worth more memory. Returns true if it now gets more.
+ */
+static bool widen_buffer(struct reading *reading)
+{
+	size_t wanted_bytes =
+		qr_earlier(quorate_consumer_partitions(reading->consumer) * PARTITION_BUFFER_BYTES,
+			   WIDE_BUFFER_BYTES);
+
+	if (reading->paging.sent_bytes < BUFFER_BYTES ||
+	    wanted_bytes <= reading->paging.buffer_bytes)
+		return false;
+	reading->paging.buffer_bytes = wanted_bytes;
+	return true;
 }
 
 static void take_lease(const struct ctl_http_call *call, struct reading *reading)
@@ -228,14 +285,16 @@ static void take_lease(const struct ctl_http_call *call, struct reading *reading
 	if (lease == NULL || lease->sequel.consumer == NULL)
 		return;
 	reading->consumer = lease->sequel.consumer;
-	reading->may_continue = reading->has_old_ends = true;
-	reading->resumed = ctl_heap_take(quorate_consumer_partitions(reading->consumer),
-					 sizeof(*reading->resumed));
-	for (size_t i = 0; i < quorate_consumer_partitions(reading->consumer); i++)
-		reading->resumed[i] = position_at(reading, i).next;
-	reading->resumed_count = quorate_consumer_partitions(reading->consumer);
+	reading->paging = lease->sequel.paging;
 	free(lease->sequel.name);
 	lease->sequel = (struct ctl_sequel){0};
+	reading->may_continue = reading->has_old_ends =
+		!widen_buffer(reading) &&
+		(ctl_clock_now() < reading->paging.leased_until_ns || lease_starts(reading));
+	if (!reading->has_old_ends) {
+		quorate_consumer_close(reading->consumer);
+		reading->consumer = NULL;
+	}
 }
 
 /** A reading's positions, by partition. */
@@ -326,7 +385,6 @@ static void close_reading(void *source)
 	ctl_http_budget_return(reading->budget, reading->kept_bytes);
 	if (reading->lease != NULL)
 		ctl_clients_return(reading->lease);
-	free(reading->resumed);
 	free(reading->partitions);
 	free(reading->deleted);
 	free(reading->key);
@@ -599,52 +657,14 @@ static int print_page(const struct ctl_http_call *call, struct reading *reading,
 										  : error;
 }
 
-/** True if the log still has all records that a continued page has passed. */
-static bool is_kept(const struct reading *reading)
-{
-	struct quorate_query **queries = ctl_heap_take(reading->resumed_count, sizeof(void *));
-	bool has_all = true;
-
-	QR_ASSERT(reading->resumed_count <= quorate_consumer_partitions(reading->consumer));
-	for (size_t i = 0; i < reading->resumed_count && has_all; i++) {
-		struct quorate_position at = position_at(reading, i);
-
-		has_all = at.next == reading->resumed[i] ||
-			  quorate_tail_async(reading->lease->client, reading->lease->log,
-					     at.partition, &queries[i]) == QUORATE_OK;
-	}
-	for (size_t i = 0; i < reading->resumed_count; i++) {
-		uint64_t start;
-		uint64_t end;
-
-		if (has_all && queries[i] != NULL) {
-			has_all = quorate_tail_wait(queries[i], START_MS, &start, &end) ==
-					  QUORATE_OK &&
-				  start <= reading->resumed[i];
-		}
-		quorate_query_close(queries[i]);
-	}
-	free(queries);
-	return has_all;
-}
-
 static bool fill_page(const struct ctl_http_call *call, struct reading *reading, FILE *out,
 		      uint64_t wait_s)
 {
 	qr_ns deadline = ctl_clock_now() + wait_s * QR_SECOND;
-	long start = ftell(out);
 	int error = print_page(call, reading, out, deadline);
 	struct ctl_http_caller caller;
 	bool may_read;
 
-	if (error == QUORATE_OK && reading->resumed != NULL && !is_kept(reading)) {
-		(void)fseek(out, start, SEEK_SET);
-		forget_text(reading);
-		reading->has_moved = reading->is_following = false;
-		error = open_consumer(reading, ctl_http_query(call->request, "from"), "from", "");
-		if (error == QUORATE_OK)
-			error = print_page(call, reading, out, deadline);
-	}
 	if (error == QUORATE_OK && wait_s == 0 && reading->is_following && is_stalled(reading)) {
 		ctl_records_refuse(call, QUORATE_LOCKED, DP_CAUSE_OTHER,
 				   "an undecided transaction holds the next records back: wait for "
@@ -884,6 +904,7 @@ void ctl_records_read(const struct ctl_http_call *call)
 	uint64_t wait_s = 0;
 
 	ctl_printer_init(&reading->printer, ctl_printer_write_file, NULL);
+	reading->paging.buffer_bytes = BUFFER_BYTES;
 	reading->budget = ctl_http_read_budget(call);
 	reading->wait = ctl_quota_wait_for(call->daemon->gate, &call->request->caller, QR_READS, 0);
 	if (ctl_records_check_log(call) && take_query(call, reading, &wait_s) &&

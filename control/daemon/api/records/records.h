@@ -75,10 +75,18 @@ extern const struct ctl_resource ctl_records_transactions;
 
 enum ctl_lease_use { CTL_LEASE_APPEND, CTL_LEASE_READ, CTL_LEASE_WAIT, CTL_LEASE_USES };
 
+/** What a page hands on to the next one, besides its consumer. */
+struct ctl_paging {
+	size_t sent_bytes;     /* by all pages so far */
+	size_t buffer_bytes;   /* of the consumer */
+	qr_ns leased_until_ns; /* no trim passes the consumer's position before this time */
+};
+
 /** A page's consumer, with what it has read ahead, which the next page may continue. */
 struct ctl_sequel {
 	struct quorate_consumer *consumer; /* NULL: there is none */
 	char *name;			   /* its position and its settings */
+	struct ctl_paging paging;
 };
 
 /** A client of the cluster, which one request has to itself. */
