@@ -12,9 +12,8 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import sysconfig
-import time
+import tempfile
 import unittest.mock
 import urllib.parse
 import zlib

@@ -15,7 +15,8 @@ from tap import check, equal
 
 sys.path.insert(0, os.path.join(tap.SOURCE, "dataplane/client/python"))
 
-from quorate._native import Record, to_list  # noqa: E402
+from quorate._native import to_list  # noqa: E402
+from transacting import Record  # noqa: E402
 
 LIBRARY = ctypes.CDLL(f"{tap.BUILD}/dataplane/client/libquorate.so.0")
 LIBRARY.quorate_reason.restype = c_char_p

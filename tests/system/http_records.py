@@ -561,5 +561,6 @@ def outage(site):
 
 
 if __name__ == "__main__":
-    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, sequels, long_sequels, sticky, conditions, idempotency, created_again, waiting, groups,
+    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, sequels, long_sequels, sticky, conditions, idempotency,
+             created_again, waiting, groups,
              groups_from_the_end, more_partitions, lost_right, strangers, bounds, on_the_page, outage], lambda: callers.site("both"))

@@ -8,7 +8,7 @@ import functools
 import os
 import sys
 import time
-from ctypes import byref, c_char_p, c_int, c_size_t, c_void_p
+from ctypes import byref, c_char_p, c_int, c_size_t, c_uint32, c_uint64, c_void_p
 
 import tap
 from cluster import wait_for, wait_for_data
@@ -16,9 +16,15 @@ from cluster import wait_for, wait_for_data
 sys.path.insert(0, os.path.join(tap.SOURCE, "dataplane", "client", "python"))
 
 from quorate._errors import Code  # noqa: E402
-from quorate._native import Position, Record, Undecided, to_list  # noqa: E402
+from quorate._native import Position, Undecided, to_list  # noqa: E402
 
 STATES = ("open", "prepared", "committed", "aborted", "forgotten")
+
+
+class Record(ctypes.Structure):
+  _fields_ = [("size", c_size_t), ("value", c_char_p), ("value_bytes", c_size_t), ("key", c_char_p), ("key_bytes", c_size_t), ("headers", c_void_p),
+              ("header_count", c_size_t), ("timestamp_ns", c_uint64), ("flags", c_uint32), ("partition", c_uint32), ("offset", c_uint64),
+              ("append_time_ns", c_uint64), ("count", c_uint64)]
 
 
 @functools.cache

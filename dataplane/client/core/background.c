@@ -15,22 +15,16 @@
 #define PIPELINE_MIN 256u
 #define NAP_MS 1
 
-int quorate_background_start(struct quorate_client *client)
+/** Returns -1 if the process has no descriptor left. */
+static int create_bell(const struct quorate_client *client)
 {
 	struct epoll_event event = {.events = EPOLLIN};
-	int bell;
+	int bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 
-	if (client->background.bell >= 0)
-		return QUORATE_OK;
-	bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	if (bell < 0)
-		return DP_REFUSE(QR_IO, "cannot create an eventfd: raise the limit of open files");
-	if (epoll_ctl(client->event_fd, EPOLL_CTL_ADD, bell, &event) != 0) {
-		(void)close(bell);
-		return DP_REFUSE(QR_IO, "cannot watch an eventfd: raise fs.epoll.max_user_watches");
-	}
-	client->background.bell = bell;
-	return QUORATE_OK;
+	if (bell < 0 || epoll_ctl(client->event_fd, EPOLL_CTL_ADD, bell, &event) == 0)
+		return bell;
+	(void)close(bell);
+	return -1;
 }
 
 int quorate_background_plan(struct quorate_client *client)
@@ -39,9 +33,11 @@ int quorate_background_plan(struct quorate_client *client)
 	int timeout_ms = quorate_next_timeout(client);
 	eventfd_t rings;
 
-	if (background->has_rung)
+	if (background->bell < 0)
+		background->bell = create_bell(client);
+	else if (background->has_rung)
 		(void)eventfd_read(background->bell, &rings);
-	background->is_napping = background->has_pipeline;
+	background->is_napping = background->has_pipeline || background->bell < 0;
 	background->has_rung = background->has_pipeline = false;
 	if (background->is_napping && (timeout_ms < 0 || timeout_ms > NAP_MS))
 		timeout_ms = NAP_MS;

@@ -241,10 +241,5 @@ func connect(options []Option) (handle *C.struct_quorate_client, err error) {
 		}
 		return errorOf(C.quorate_connect_async(config, &handle))
 	})
-	if err == nil {
-		if err = errorOf(C.quorate_background_start(handle)); err != nil {
-			C.quorate_close(handle)
-		}
-	}
 	return handle, err
 }

@@ -203,8 +203,11 @@ func (p *Producer) send(ctx context.Context, record *Record, flags C.uint32_t, p
 		return code
 	}
 	c := p.client
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
 	c.lock.Lock()
-	if c.err == nil && !p.closing && ctx.Err() == nil {
+	if c.err == nil && !p.closing {
 		attempt() // Only a wait or an error needs the slower call below.
 	}
 	c.lock.Unlock()

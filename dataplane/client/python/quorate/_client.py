@@ -217,6 +217,7 @@ class Client:
     block(self._exit(kind, error, traceback))
 
   async def _exit(self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None) -> None:
+    self._pump.check_reentry()
     self._closing = True
     stack = contextlib.AsyncExitStack()  # it runs every step, last first, even if one raises
     stack.push_async_callback(self._pump.close)

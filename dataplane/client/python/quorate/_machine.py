@@ -138,7 +138,7 @@ class Machine(Resource, Generic[S]):
     self._context: Context | None = None
     self._is_stopping = self._has_changed_state = False
     self._thread = threading.Thread(target=self._run, name=f"quorate {log}", daemon=True)
-    self._end: Outcome[None] = Outcome(self._thread, False)
+    self._end: Outcome[None] = Outcome(pump, self._thread, False)
     if missing := [name for name in ("apply", "save", "load") if not callable(getattr(state, name, None))]:
       raise TypeError(f"the state needs the methods apply, save and load, and lacks {', '.join(missing)}")
     if coroutines := [name for name in METHODS if inspect.iscoroutinefunction(getattr(state, name, None))]:
@@ -203,7 +203,7 @@ class Machine(Resource, Generic[S]):
   def _prepare_submit(self, command: Data, sender: str | None, sequence: int) -> tuple[Outcome[Any], Callable[[], object]]:
     """Returns the outcome, and an attempt for the pump."""
     data, name = to_bytes(command), None if sender is None else to_text("sender", sender)
-    outcome: Outcome[Any] = Outcome(self._thread, True)
+    outcome: Outcome[Any] = Outcome(self._pump, self._thread, True)
     number = 0 if sequence == 0 else to_unsigned("sequence", sequence, 64)
 
     def attempt() -> object:
@@ -215,7 +215,7 @@ class Machine(Resource, Generic[S]):
     return outcome, attempt
 
   def _read(self, function: Callable[[S], T]) -> Outcome[T]:
-    outcome = Outcome[T](self._thread, False)
+    outcome = Outcome[T](self._pump, self._thread, False)
 
     def attempt() -> None:
       self._check_running()

@@ -69,6 +69,7 @@ class Member(Consumer):
     await self._pump.wait(self._handle, lambda: self._library.quorate_consumer_commit(self._consumer, 0), timeout)
 
   async def _close(self, timeout: float | None = None) -> None:
+    self._pump.check_reentry()
     try:
       with contextlib.suppress(Fenced):  # the next member has those records
         await self._pump.wait(self._handle, lambda: self._library.quorate_consumer_leave(self._consumer, 0), timeout)

@@ -62,7 +62,6 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "close": (None, c_void_p),
   "poll": (c_int, c_void_p, c_int),
   "fd": (c_int, c_void_p),
-  "background_start": (c_int, c_void_p),
   "background_plan": (c_int, c_void_p),
   "writer_open": (c_int, c_void_p, c_char_p, c_void_p, c_void_p),
   "writer_close": (None, c_void_p),
@@ -187,14 +186,24 @@ def check(code: int) -> None:
 def to_bytes(data: Data) -> bytes:
   if isinstance(data, bytes):
     return data
-  return data.encode() if isinstance(data, str) else memoryview(data).tobytes()  # bytes(5) would be five zeros
+  try:
+    return data.encode() if isinstance(data, str) else memoryview(data).tobytes()  # bytes(5) would be five zeros
+  except TypeError:
+    raise TypeError(f"a value, key, header or command must be bytes or a str, not {type(data).__name__}") from None
+
+
+def _to_header(pair: tuple[Data, Data]) -> tuple[bytes, bytes]:
+  if not isinstance(pair, (tuple, list)) or len(pair) != 2:
+    raise TypeError("headers must be a dict, or a list of (name, value)")
+  name, data = pair
+  return name.encode("utf-8", "surrogateescape") if isinstance(name, str) else to_bytes(name), to_bytes(data)
 
 
 def to_fields(value: Data, key: Data | None = None, headers: Headers | None = None, timestamp: datetime | int | None = None, partition: int = -1) -> Fields:
   pairs: tuple[tuple[bytes, bytes], ...] = ()
   if headers:
     items = headers.items() if isinstance(headers, (dict, Mapping)) else headers  # The test for a dict is the faster one.
-    pairs = tuple([(name.encode("utf-8", "surrogateescape"), to_bytes(data)) for name, data in items])
+    pairs = tuple(map(_to_header, items))
   rest = (pairs, 0 if timestamp is None else to_ns(timestamp), partition) if pairs or timestamp is not None or partition >= 0 else None
   return to_bytes(value), None if key is None else to_bytes(key), rest
 
@@ -207,12 +216,16 @@ def to_ns(time: datetime | int) -> int:
   return ns
 
 
-def to_unsigned(name: str, number: int, bits: int) -> int:
+def to_int(name: str, number: int) -> int:
   if not hasattr(number, "__index__"):
     raise TypeError(f"{name} must be an int, not {type(number).__name__}")
-  if not 0 <= number < 1 << bits:  # ctypes would wrap it
-    raise ConfigError(f"invalid {name} {number}: use one from 0 to 2**{bits} - 1")
   return number.__index__()
+
+
+def to_unsigned(name: str, number: int, bits: int) -> int:
+  if not 0 <= (number := to_int(name, number)) < 1 << bits:  # ctypes would wrap it
+    raise ConfigError(f"invalid {name} {number}: use one from 0 to 2**{bits} - 1")
+  return number
 
 
 def to_text(name: str, value: Setting) -> bytes:

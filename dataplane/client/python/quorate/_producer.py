@@ -67,12 +67,13 @@ class Delivery:
 class Producer(Resource):
   """Comes from Client.producer. Records with the same key keep their order."""
 
+  _failure: Failure | None = None  # since the last resume
+
   def __init__(self, client: object, pump: Pump, log: str, settings: Mapping[str, Setting]) -> None:
     self.log = log
     super().__init__(client, pump, pump.library.quorate_writer_close)
     self._writer = self._handle.pointer
     self._pending: dict[int, Delivery] = {}
-    self._failure: Failure | None = None  # since the last resume
     self._closing = False
     self._delivery_class, self._send_records = Delivery, pump.calls.send_records
     self._partitions = c_uint32()
@@ -164,6 +165,7 @@ class Producer(Resource):
   async def _close(self, timeout: float | None = None) -> None:
     if not self._pump.is_open(self._handle):
       return
+    self._pump.check_reentry()
     self._closing = True
     try:
       with contextlib.suppress(Timeout):
@@ -202,9 +204,9 @@ class Producer(Resource):
     return sends
 
   def _checked(self, partition: int) -> int:
-    if not 0 <= partition < 1 << 32:  # the library's number would wrap
-      raise NotFound(f"log {self.log!r} has no partition {partition}: use 0 to {self.partitions - 1}")
-    return partition
+    if not 0 <= (number := _native.to_int("partition", partition)) < 1 << 32:  # the library's number would wrap
+      raise NotFound(f"log {self.log!r} has no partition {number}: use 0 to {self.partitions - 1}")
+    return number
 
   def _send(self, offset: int | None, sends: list[Any], timeout: float | None) -> Delivery:
     """The library takes all these records or none. They share the first one's fate, so its delivery stands for all."""
@@ -239,7 +241,8 @@ class Producer(Resource):
 
   def _release(self) -> None:
     if count := len(self._pending):
-      self._failure = (AGAIN, f"the producer of log {self.log!r} closed before {count} records had a result: read the log to see whether it has them", True, 0)
+      records = "1 record" if count == 1 else f"{count} records"
+      self._failure = (AGAIN, f"the producer of log {self.log!r} closed before {records} had a result: read the log to see what it has stored", True, 0)
     for delivery in self._pending.values():
       delivery._outcome = (0, 0, self._failure)
       self._pump.wake(delivery)

@@ -26,7 +26,8 @@ from ._errors import Code, Error, Timeout, UsageError, error_of
 from ._native import calls, check, library, reason
 
 AGAIN = int(Code.AGAIN)
-STOP_S = 2.0  # the thread cannot end while a signal handler that closes the client holds the lock
+REENTRY = "a signal handler or a finalizer called the client during another call: set a flag or raise an exception there instead"
+STOP_S = 2.0  # for the thread to end
 T = TypeVar("T")
 AnyResource = TypeVar("AnyResource", bound="Resource")
 
@@ -77,6 +78,9 @@ class Resource:
 
   def __del__(self) -> None:
     self._drop()
+
+  def __reduce__(self) -> NoReturn:
+    raise TypeError(f"a {type(self).__name__} cannot be copied or pickled: share it between threads, or open another")
 
   def _drop(self) -> None:
     """Close without waiting."""
@@ -147,6 +151,7 @@ class Pump:
           self._lock.release()
         except RuntimeError:  # Ctrl-C has ended the wait for the lock.
           pass
+      self.check_reentry()
       waiter.acquire(timeout=min(left, threading.TIMEOUT_MAX))
 
   async def wait(self, handle: Handle | None, attempt: Callable[[], Any], timeout: float | None = None, cause: object = None) -> None:
@@ -210,6 +215,11 @@ class Pump:
     if self.pid != os.getpid():
       raise UsageError("this client belongs to the parent process: create a new Client after fork()")
 
+  def check_reentry(self) -> None:
+    """Call this before waiting or closing. If an interrupted call of this thread holds the lock, the pump's thread cannot poll."""
+    if self._lock._is_owned():  # type: ignore[attr-defined]
+      raise UsageError(REENTRY)
+
   def _ring(self) -> None:
     with contextlib.suppress(BlockingIOError):  # a full pipe wakes the thread too
       os.write(self._rope, b"!")
@@ -224,7 +234,7 @@ class Pump:
       raise self._failure
     if self._stopping or (handle and handle.closed):
       raise UsageError("this object or its client is closed: open a new one")
-    raise UsageError("a signal handler or a finalizer called the client during another call: set a flag or raise an exception there instead")
+    raise UsageError(REENTRY)
 
   def _run(self, settings: Mapping[bytes, bytes]) -> None:
     signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - {signal.SIGSEGV, signal.SIGBUS, signal.SIGABRT})  # signals must wake the main thread
@@ -257,9 +267,7 @@ class Pump:
     finally:
       self.library.quorate_config_destroy(config)
     self.cluster = self.library.quorate_cluster_name(client).decode()
-    with self._lock:
-      self.client.value = client.value
-      check(self.library.quorate_background_start(client))
+    self.client.value = client.value
 
   def _turn(self) -> int:
     """Poll once. Returns how many milliseconds the thread may sleep; -1: no limit."""

@@ -204,7 +204,7 @@ class Test(unittest.IsolatedAsyncioTestCase):
         self.assertIs(await cancel_soon(closer), CANCELLED)
       with self.assertRaises(quorate.Timeout) as caught:
         await abandoned
-    self.assertEqual((caught.exception.in_doubt, "before 1 records" in logs.output[0]), (True, True))
+    self.assertEqual((caught.exception.in_doubt, "before 1 record " in logs.output[0]), (True, True))
     with self.assertRaises(quorate.UsageError):
       await closing.send("late")
     await asyncio.gather(*deliveries)

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import copy
 import ctypes
 import gc
 import itertools
@@ -159,7 +160,11 @@ class Test(unittest.TestCase):
         (quorate.NotFound, "partition", lambda: producer.send("", partition=2**32)),
         (quorate.OutOfRange, "beyond the end", lambda: next(self.client.consumer("demo", start=10**9))),
         (quorate.TooLarge, "", lambda: producer.send(bytes(2 << 20))),
-        (TypeError, "int", lambda: producer.send(5))]:
+        (TypeError, "headers must be", lambda: producer.send("", headers=("ab", "cd"))),
+        (TypeError, "headers must be", lambda: producer.send("", headers=[{"key": "a", "value": "b"}])),
+        (TypeError, "partition must be an int", lambda: producer.send("", partition="0")),
+        (TypeError, "cannot be copied", lambda: copy.copy(producer)),
+        (TypeError, "a str, not int", lambda: producer.send(5))]:
       with self.assertRaisesRegex(kind, words):
         call()
 
@@ -525,6 +530,32 @@ class Test(unittest.TestCase):
     self.assertTrue(0 < len(sent) < len(got) == len(dict(got)) < 3000, (len(sent), len(got)))
     self.assertLessEqual({value: delivery.result(0) for value, delivery in sent.items()}.items(), dict(got).items())
 
+  def test_a_signal_handler_never_waits_for_its_own_thread(self):
+    producer = self.client.producer("demo")
+    with self.client.machine("echoes", Echo()) as machine:
+      machine.submit("first").result(60)
+      with self.client._pump._lock:  # as in a handler that has interrupted a call
+        for call in (producer.send("kept").result, machine.submit("kept").result, producer.flush, producer.close, self.client.close):
+          self.assertRaisesRegex(quorate.UsageError, "signal handler", call)
+      producer.append("later")
+    self.assertEqual(values(self.client.consumer("demo", last=2)), [b"kept", b"later"])
+
+  def test_interrupted_waits_for_outcomes_leave_the_machine_running(self):
+    def interrupt(frame, event, _):
+      if event in ("call", "c_return") and next(countdown) == 0:
+        raise KeyboardInterrupt
+
+    with self.client.machine("echoes", Echo()) as machine:
+      for steps in range(40):
+        outcome, countdown = machine.submit("interrupted"), itertools.count(-steps)
+        with contextlib.suppress(KeyboardInterrupt):
+          sys.setprofile(interrupt)
+          outcome.add_done_callback(id)
+          outcome.result(60)
+          sys.setprofile(None)
+        sys.setprofile(None)
+        self.assertEqual(machine.submit("later").result(60), b"later")
+
   def test_a_long_pipeline_leaves_without_a_wait(self):
     producer, deadline = self.client.producer("orders"), time.monotonic() + PROMPT_S
     for count in (1, 255, 257, 5000, 1):
@@ -607,10 +638,10 @@ class Test(unittest.TestCase):
       with self.assertRaises(quorate.Timeout) as caught:
         delivery.result(0)
       self.assertTrue(caught.exception.in_doubt)
-      self.assertRaisesRegex(quorate.Timeout, "before 1 records", producer.close, 0.01)
+      self.assertRaisesRegex(quorate.Timeout, "before 1 record ", producer.close, 0.01)
       with self.assertLogs("quorate") as logs, ctrl_c(self), other:
         interrupted.send("abandoned").result()
-    self.assertIn("before 1 records", logs.output[0])
+    self.assertIn("before 1 record ", logs.output[0])
     with self.assertRaises(quorate.Timeout) as caught:
       delivery.result()
     self.assertTrue(caught.exception.in_doubt)

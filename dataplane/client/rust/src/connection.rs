@@ -179,8 +179,6 @@ impl Connection {
             failure: None,
             is_dropped: false,
         };
-        // SAFETY: No other thread knows the client yet.
-        check(unsafe { sys::quorate_background_start(state.client.0) })?;
         let shared = Arc::new(Mutex::new(state));
         let polled = shared.clone();
         Ok(Self { shared, _thread: Worker::spawn("quorate", move || run(&polled))? })

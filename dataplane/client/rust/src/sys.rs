@@ -105,7 +105,6 @@ unsafe extern "C" {
     pub fn quorate_cluster_name(client: *const quorate_client) -> *const c_char;
     pub fn quorate_close(client: *mut quorate_client);
     pub fn quorate_poll(client: *mut quorate_client, timeout_ms: c_int) -> c_int;
-    pub fn quorate_background_start(client: *mut quorate_client) -> c_int;
     pub fn quorate_background_plan(client: *mut quorate_client) -> c_int;
     pub fn quorate_background_sleep(client: *const quorate_client, timeout_ms: c_int);
     pub fn quorate_background_wake(client: *mut quorate_client);

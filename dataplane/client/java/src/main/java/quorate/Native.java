@@ -141,7 +141,6 @@ final class Native {
   static native long clusterName(long handle);
   static native void close(long handle);
   static native int poll(long handle);
-  static native int backgroundStart(long handle);
   static native int backgroundPlan(long handle);
   static native void backgroundSleep(long handle, int timeoutMs);
   static native void backgroundWake(long handle);

@@ -47,12 +47,6 @@ final class Poller {
       Native.configDestroy(config);
     }
     client = out.getLong(0);
-    try {
-      Native.check(Native.backgroundStart(client));
-    } catch (QuorateException e) {
-      Native.close(client);
-      throw e;
-    }
     Thread.ofPlatform().daemon().name("quorate-poller").start(this::run);
   }
 
