@@ -75,6 +75,7 @@ qr_node_sources = files(
   'leader/retain.c',
   'leader/room.c',
   'leader/stalls.c',
+  'leader/start_leases.c',
   'leader/undecided.c',
   'lookup.c',
   'notices.c',

@@ -948,7 +948,7 @@ static void a_slow_follower_delays_retention_within_a_bound(void **state)
 
 static bool leases_start(const struct story *story, qr_node node)
 {
-	return dp_retain_lease_start(story->world.nodes[node].core, story_group(story, node));
+	return dp_start_leases_grant(story->world.nodes[node].core, story_group(story, node));
 }
 
 /** Request a trim until it is appended, which must take a whole lease from `leased_ns`. */

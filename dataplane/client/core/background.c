@@ -35,7 +35,7 @@ int quorate_background_plan(struct quorate_client *client)
 
 	if (background->bell < 0)
 		background->bell = create_bell(client);
-	else if (background->has_rung)
+	if (background->has_rung)
 		(void)eventfd_read(background->bell, &rings);
 	background->is_napping = background->has_pipeline || background->bell < 0;
 	background->has_rung = background->has_pipeline = false;

@@ -52,7 +52,7 @@ void dp_tail_reply(struct dp_core *core, const struct dp_tail *tail, enum qr_err
 	if (status == QR_OK && tail->search.is_present)
 		reply->tail.interval = dp_timestamps_search(group, &tail->search);
 	if (status == QR_OK && (tail->step.request & WIRE_REQUEST_START_LEASE) != 0 &&
-	    dp_retain_lease_start(core, tail->group))
+	    dp_start_leases_grant(core, tail->group))
 		reply->tail.request &= ~WIRE_REQUEST_START_LEASE;
 }
 

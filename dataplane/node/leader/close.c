@@ -68,7 +68,7 @@ enum qr_error dp_close_request(struct dp_core *core, struct dp_group *group)
 		return error;
 	if (group->partition->close_index != 0 || core->stopping || group->leader.wants_noop ||
 	    !qr_replica_can_propose(group->replica) || !end_lease(core, group) ||
-	    !drain(core, group) || !dp_retain_end_leases(core, group))
+	    !drain(core, group) || !dp_start_leases_end(core, group))
 		return QR_BUSY;
 	error = dp_append_empty(core, group, QR_ENTRY_CLOSE);
 	if (error != QR_BUSY)

@@ -132,10 +132,13 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group);
  */
 QR_MUST_USE enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group,
 					    qr_offset before);
+
+/* ---- start_leases.c ---- */
+
 /** Grant a start lease to a TAIL that a quorum has confirmed. Returns false if it gets none. */
-bool dp_retain_lease_start(const struct dp_core *core, struct dp_group *group);
+bool dp_start_leases_grant(const struct dp_core *core, struct dp_group *group);
 /** Returns false while a client may count on a start lease, and then grants none for a while. */
-bool dp_retain_end_leases(const struct dp_core *core, struct dp_group *group);
+bool dp_start_leases_end(const struct dp_core *core, struct dp_group *group);
 
 /* ---- close.c ---- */
 

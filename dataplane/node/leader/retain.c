@@ -16,10 +16,6 @@
  * An operator's trim takes two steps. Its entry sets the cutoff, which hides the records at once
  * (dataplane/partition/trims.c). Retention then deletes the entries before the cutoff.
  *
- * A start lease lets a client serve records that it has read ahead, without asking about trims. A
- * requested trim or a close is appended only after all leases have ended. A quorum has confirmed
- * the leader that grants one (clients/tail.c), so a later leader counts from its own election.
- *
  * Nothing deletes a record beyond the visible end, because no reader can have seen that record.
  * After a transaction has stalled readers, they get as long again to catch up, unless disks are
  * full (stalls.c).
@@ -36,7 +32,6 @@
 #include "dataplane/node/leader/leader.h"
 #include "dataplane/node/replication/replication.h"
 
-#define UNLEASED_NS QR_SECOND  /* after the last request for a trim, in case it is given up */
 #define HELD_STEPS_MIN 2       /* a follower may always delay this many deletions */
 #define HOMES_KEPT_PERIODS 60u /* of reclaim_ns */
 
@@ -203,33 +198,6 @@ void dp_retain_tick(struct dp_core *core, struct dp_group *group)
 	move_start(core, group);
 }
 
-bool dp_retain_lease_start(const struct dp_core *core, struct dp_group *group)
-{
-	const struct dp_partition_state *partition = group->partition;
-
-	/* A later leader of release 0.5.0 would not honour the lease. */
-	if (core->published == NULL || core->published->level.confirmed < WIRE_LEVEL_0_6_0 ||
-	    partition->committed_end == 0 || partition->applied < partition->cutoff.index ||
-	    partition->close_index != 0 || core->now_ns < group->leader.start_unleased_until_ns)
-		return false;
-	group->leader.start_leased_ns = core->now_ns;
-	return true;
-}
-
-bool dp_retain_end_leases(const struct dp_core *core, struct dp_group *group)
-{
-	struct dp_leader *leader = &group->leader;
-
-	QR_ASSERT(dp_group_is_leader(group));
-	if (group->partition->committed_end == 0 &&
-	    group->partition->applied >= group->status->term_start)
-		return true; /* an empty log has had no lease */
-	if (core->now_ns >= leader->start_leased_ns + WIRE_START_LEASE_MS * QR_MS)
-		return true;
-	leader->start_unleased_until_ns = core->now_ns + UNLEASED_NS;
-	return false;
-}
-
 enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr_offset before)
 {
 	const struct dp_partition_state *partition = group->partition;
@@ -256,7 +224,7 @@ enum qr_error dp_retain_request(struct dp_core *core, struct dp_group *group, qr
 		return QR_CONFIG;
 	if (before > partition->transactions.visible_end)
 		return QR_LOCKED;
-	if (!dp_retain_end_leases(core, group))
+	if (!dp_start_leases_end(core, group))
 		return QR_BUSY;
 	error = dp_append_cutoff(core, group, before);
 	return error == QR_OK ? QR_BUSY : error;
