@@ -410,7 +410,10 @@ static void find_python(void)
 	}
 }
 
-/** For the package alone. Returns a new reference; NULL: no such function, or no CPython. */
+/**
+ * Make the named function a built-in function of Python. Only the package calls this.
+ * Returns a new reference, or NULL if the name is unknown or the process has no CPython.
+ */
 QUORATE_API PyObject *quorate_python_function(const char *name);
 
 PyObject *quorate_python_function(const char *name)
