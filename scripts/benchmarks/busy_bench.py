@@ -3,8 +3,9 @@
 The three machines are network namespaces with default settings, so Kafka does not flush. Quorate restarts after storing a backlog, and reads it from the disk;
 Kafka serves it from the page cache, unless --cold is given. A number in --rows is a backlog of so many partitions. In `ten`, ten consumers read the backlog
 of 64 together. In `beside`, a producer appends lone records to another topic while that backlog drains. In `keyed`, 50 producers write 300 partitions at
-their retention limit. Needs root, nftables, python3-kafka, the JDK and Maven.
+their retention limit. The systems take turns, and each idles during the other's. Needs root, nftables, python3-kafka, the JDK and Maven.
 """
+import contextlib
 import json
 import os
 import pathlib
@@ -110,11 +111,15 @@ def run(arguments: Arguments) -> None:
   lab.enter_network()
   host.raise_file_limit()
   runs: list[tuple[str, Figures]] = []
-  for system in arguments.only:
-    with getattr(sites, SYSTEMS[system])() as site, jvm.running(jars, site.bootstrap(), site.directory, (*CLIENT_JVM, "-Xmx3G", jvm.QUICK_START[0])) as java:
-      hour = Hour(site, java, arguments)
-      for row in (row for row in arguments.rows for _ in range(arguments.runs)):
-        runs.append((system, hour.measure(row)))
+  with contextlib.ExitStack() as stack:
+    hours = {}
+    for system in arguments.only:
+      site = stack.enter_context(getattr(sites, SYSTEMS[system])())
+      java = stack.enter_context(jvm.running(jars, site.bootstrap(), site.directory, (*CLIENT_JVM, "-Xmx3G", jvm.QUICK_START[0])))
+      hours[system] = Hour(site, java, arguments)
+    for row in arguments.rows:
+      for _, system in rounds.turns(arguments.only, arguments.runs):
+        runs.append((system, hours[system].measure(row)))
         report.say(f"{system}, {row}: {' '.join(map(rounded, runs[-1][1].values()))}")
   print(f"{host.description()}, Kafka {systems.kafka_version()}, {time.strftime('%Y-%m-%d')}; medians of {arguments.runs}, and their ranges\n\n"
         f"{table(runs, arguments.only)}")
