@@ -140,9 +140,9 @@ class Client:
     count = max(5, math.ceil(self.rates.get((servers.system, row), 0) * seconds))
 
     def run() -> dict[str, float]:
-      median_ns = statistics.median(json.loads(self.java.run("commitTimes", servers.bootstrap, topic, count)))
-      self.rates[servers.system, row] = 1e9 / median_ns
-      return {"p50, ms": median_ns / 1e6}
+      whole_ns, commit_ns = report.medians(json.loads(self.java.run("commitTimes", servers.bootstrap, topic, count)))
+      self.rates[servers.system, row] = 1e9 / whole_ns
+      return {"p50, ms": whole_ns / 1e6, "of it the commit": commit_ns / 1e6}
 
     with self.topic(servers, partitions) as topic:
       return self.costed(f"a transaction over {partitions:,} partitions", servers, count * partitions, run)

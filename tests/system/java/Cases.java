@@ -308,20 +308,22 @@ public class Cases {
     System.out.println(Arrays.toString(times));
   }
 
-  /** Each transaction has one record for each partition. Prints each one's time in nanoseconds, which includes the wait for its predecessor's marks. */
+  /** Each transaction has one record for each partition. Prints the nanoseconds of each one, and of its commit alone. */
   static void commitTimes(String servers, String topic, String count) {
-    var times = new long[Integer.parseInt(count)];
+    var times = new long[Integer.parseInt(count)][];
     try (var producer = producer("bootstrap.servers", servers, "transactional.id", topic, "retry.backoff.ms", 1)) {
       producer.initTransactions();
       for (int i = 0; i < times.length; i++) {
         long began = System.nanoTime();
         producer.beginTransaction();
         producer.partitionsFor(topic).forEach(one -> producer.send(new ProducerRecord<>(topic, one.partition(), null, "x")));
+        producer.flush();
+        long flushed = System.nanoTime();
         producer.commitTransaction();
-        times[i] = System.nanoTime() - began;
+        times[i] = new long[] {System.nanoTime() - began, System.nanoTime() - flushed};
       }
     }
-    System.out.println(Arrays.toString(times));
+    System.out.println(Arrays.deepToString(times));
   }
 
   /** Runs the task in so many threads, and returns the seconds until all have ended. */
