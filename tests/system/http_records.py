@@ -295,6 +295,30 @@ def long_sequels(site):
     check(sorted(values) == lines, f"{len(values)} records")
 
 
+def group_sequels(site):
+    """A group's page begins at its committed offsets, wherever the previous page has ended."""
+    log = Log(site, "grouped", 2)
+    for partition in 0, 1:
+        log.add(b"\n".join(b"%d" % (5 * partition + number) for number in range(5)), partition=partition)
+
+    def page(commits=True, group="g"):
+        answer = log.get(group=group, limit=2).json
+        if commits:
+            commit(answer["next"])
+        return [int(one["data"]) for one in answer["records"]]
+
+    def commit(position):
+        equal(log.api.ask("put", "/v1/logs/grouped/consumer-groups/g", {"position": position}).status, 200, "the commit")
+
+    equal([page(), page(), page(False), page()], [[0, 1], [2, 3], [4, 5], [4, 5]], "pages with and without a commit")
+    equal(page(False, "other"), [0, 1], "another group")
+    equal(log.get(**{"from": "g"}).status, 400, "the group's name as a position")
+    commit("0:5,1:2")
+    equal(page(), [7, 8], "after another reader's commit")
+    log.add(b"10", partition=0)
+    equal([page(), page()], [[9, 10], []], "across the earlier end")
+
+
 def sticky(site):
     """Records without a key fill one partition after the other, and each request begins with the next."""
     log = Log(site, "sticky", 8)
@@ -561,6 +585,6 @@ def outage(site):
 
 
 if __name__ == "__main__":
-    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, sequels, long_sequels, sticky, conditions, idempotency,
-             created_again, waiting, groups,
+    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, sequels, long_sequels, group_sequels, sticky, conditions,
+             idempotency, created_again, waiting, groups,
              groups_from_the_end, more_partitions, lost_right, strangers, bounds, on_the_page, outage], lambda: callers.site("both"))

@@ -7,7 +7,8 @@
  *
  * The next page may continue that first consumer (clients.c). Its ends are then out of date, so a
  * new consumer takes over when it reaches them. What it has read ahead may have been deleted since,
- * so it continues only under a start lease from each partition, which serves many pages.
+ * so it continues only under a start lease from each partition, which serves many pages. A group's
+ * page also needs the group's offsets to be where the consumer stands.
  *
  * An undecided transaction in one partition stops the merge of all. So the second consumer takes
  * over then too, and returns the other partitions' records without an order between them.
@@ -65,6 +66,7 @@ struct reading {
 	enum form form;
 	char *partitions;
 	char *deleted;
+	char *group;		    /* NULL: none */
 	char *key;		    /* NULL: any */
 	char *contains;		    /* a part of each wanted value; empty: any value */
 	qr_ns since_ns;		    /* may still be to come, so both consumers need the filter */
@@ -201,12 +203,13 @@ static int follow(struct reading *reading)
 	return error;
 }
 
-/* To free. */
+/* To free. A group's request has no position, so the group stands for that. */
 static char *sequel_name(const struct reading *reading, const char *position)
 {
-	return ctl_heap_print("%d %zu %s %zu %s %s", reading->uncommitted, strlen(reading->deleted),
-			      reading->deleted, strlen(reading->partitions), reading->partitions,
-			      position);
+	return ctl_heap_print("%d %d %zu %s %zu %s %s", reading->uncommitted,
+			      reading->group != NULL, strlen(reading->deleted), reading->deleted,
+			      strlen(reading->partitions), reading->partitions,
+			      reading->group != NULL ? reading->group : position);
 }
 
 /* After a turn, the consumer may hold more memory than an ordinary read. */
@@ -273,7 +276,7 @@ static bool widen_buffer(struct reading *reading)
 static void take_lease(const struct ctl_http_call *call, struct reading *reading)
 {
 	const char *from = ctl_http_query(call->request, "from");
-	char *name = from != NULL && reading->form != FORM_EVENTS &&
+	char *name = (from != NULL || reading->group != NULL) && reading->form != FORM_EVENTS &&
 				     ctl_http_header(call->request, "Last-Event-ID") == NULL
 			     ? sequel_name(reading, from)
 			     : NULL;
@@ -313,13 +316,40 @@ static void take_committed(void *user, const struct quorate_group_offset *commit
 		places->offsets[committed->partition] = committed->offset;
 }
 
+/** Ask for the group's offsets; UINT64_MAX: none. Free them, also after an error. */
+static int find_places(const struct reading *reading, struct places *ret_places)
+{
+	size_t count = quorate_consumer_partitions(reading->consumer);
+
+	*ret_places = (struct places){.count = position_at(reading, count - 1).partition + 1};
+	ret_places->offsets = ctl_heap_take(ret_places->count, sizeof(*ret_places->offsets));
+	for (size_t i = 0; i < count; i++)
+		ret_places->offsets[position_at(reading, i).partition] = UINT64_MAX;
+	return quorate_group_offsets(reading->lease->client, reading->lease->log, reading->group,
+				     take_committed, ret_places);
+}
+
+/** True if the group has committed exactly what the consumer has returned. */
+static bool is_at_group(const struct reading *reading)
+{
+	struct places places;
+	bool is_same = find_places(reading, &places) == QUORATE_OK;
+
+	for (size_t i = 0; i < quorate_consumer_partitions(reading->consumer) && is_same; i++) {
+		struct quorate_position at = position_at(reading, i);
+
+		is_same = places.offsets[at.partition] == at.next;
+	}
+	free(places.offsets);
+	return is_same;
+}
+
 /*
  * Partitions in which the group has no offset keep the start that the consumer has found. But those
  * that were added may be newer than the group, so it reads them in full.
  * @param commits  commit those starts, as a member's claim does.
  */
-static int start_group(const struct reading *reading, const char *group, bool commits,
-		       struct places *places)
+static int start_group(const struct reading *reading, bool commits, struct places *places)
 {
 	uint32_t *partitions = ctl_heap_take(places->count, sizeof(*partitions));
 	uint64_t *starts = ctl_heap_take(places->count, sizeof(*starts));
@@ -337,7 +367,7 @@ static int start_group(const struct reading *reading, const char *group, bool co
 		starts[count++] = at.next;
 	}
 	if (commits && count != 0) {
-		error = dp_admin_start_group(reading->lease->client, reading->lease->log, group,
+		error = dp_admin_start_group(reading->lease->client, reading->lease->log, reading->group,
 					     partitions, starts, count);
 	}
 	for (size_t i = 0; i < count; i++)
@@ -348,20 +378,15 @@ static int start_group(const struct reading *reading, const char *group, bool co
 	return error == QUORATE_LOCKED || error == QUORATE_TOO_LARGE ? QUORATE_OK : error;
 }
 
-static int move_to_group(struct reading *reading, const char *group, bool commits_start)
+static int move_to_group(struct reading *reading, bool commits_start)
 {
 	size_t count = quorate_consumer_partitions(reading->consumer);
-	struct places places = {.count = position_at(reading, count - 1).partition + 1};
 	char *position = NULL;
-	int error;
+	struct places places;
+	int error = find_places(reading, &places);
 
-	places.offsets = ctl_heap_take(places.count, sizeof(*places.offsets));
-	for (size_t i = 0; i < count; i++)
-		places.offsets[position_at(reading, i).partition] = UINT64_MAX;
-	error = quorate_group_offsets(reading->lease->client, reading->lease->log, group,
-				      take_committed, &places);
 	if (error == QUORATE_OK)
-		error = start_group(reading, group, commits_start, &places);
+		error = start_group(reading, commits_start, &places);
 	for (size_t i = 0; i < count; i++) {
 		uint32_t partition = position_at(reading, i).partition;
 
@@ -387,6 +412,7 @@ static void close_reading(void *source)
 		ctl_clients_return(reading->lease);
 	free(reading->partitions);
 	free(reading->deleted);
+	free(reading->group);
 	free(reading->key);
 	free(reading->contains);
 	free(reading);
@@ -770,6 +796,7 @@ static bool take_query(const struct ctl_http_call *call, struct reading *reading
 	reading->form = form_of(ctl_http_header(request, "Accept"));
 	reading->partitions = copy_query(request, "partition", "");
 	reading->deleted = copy_query(request, "deleted", "");
+	reading->group = copy_query(request, "group", NULL);
 	reading->key = copy_query(request, "key", NULL);
 	reading->contains = copy_query(request, "contains", "");
 	reading->uncommitted = ctl_http_flag(request, "uncommitted");
@@ -846,7 +873,7 @@ static bool start(const struct ctl_http_call *call, struct reading *reading)
 	const char *resume = ctl_http_header(call->request, "Last-Event-ID");
 	const char *from = ctl_http_query(call->request, "from");
 	const char *last = ctl_http_query(call->request, "last");
-	const char *group = ctl_http_query(call->request, "group");
+	const char *group = reading->group;
 	bool resumes = resume != NULL && resume[0] != '\0';
 	char since[24] = "";
 	bool is_from_end;
@@ -862,7 +889,7 @@ static bool start(const struct ctl_http_call *call, struct reading *reading)
 		(void)snprintf(since, sizeof(since), "%" PRIu64, reading->since_ns);
 	if (group != NULL)
 		reading->since_ns = 0; /* committed offsets may lie before it */
-	if (reading->has_old_ends)
+	if (reading->has_old_ends && (group == NULL || is_at_group(reading)))
 		return true;
 	if (resumes)
 		from = resume;
@@ -877,7 +904,7 @@ static bool start(const struct ctl_http_call *call, struct reading *reading)
 	reading->has_moved = group == NULL && is_from_end;
 	if (error == QUORATE_OK && group != NULL && !resumes) {
 		/* The next request would find a later end or time, and skip the records between. */
-		error = move_to_group(reading, group,
+		error = move_to_group(reading,
 				      (is_from_end || since[0] != '\0') &&
 					      ctl_gate_allows(call, CTL_RULE_CONSUME, group));
 	}
@@ -908,7 +935,7 @@ void ctl_records_read(const struct ctl_http_call *call)
 	reading->budget = ctl_http_read_budget(call);
 	reading->wait = ctl_quota_wait_for(call->daemon->gate, &call->request->caller, QR_READS, 0);
 	if (ctl_records_check_log(call) && take_query(call, reading, &wait_s) &&
-	    ctl_records_require_offsets(call, ctl_http_query(call->request, "group")) &&
+	    ctl_records_require_offsets(call, reading->group) &&
 	    (!reading->may_follow || ctl_http_begin_wait(call)))
 		take_lease(call, reading);
 	if (reading->lease != NULL && start(call, reading)) {
