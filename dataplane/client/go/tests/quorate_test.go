@@ -292,6 +292,16 @@ func TestContextsEndWaitsAndLoseNothing(t *testing.T) {
 	equal(t, must(consumer.Next(ctx)).Offset, must(delivery.Wait(ctx)).Offset)
 }
 
+func TestANilContextLeavesTheClientUsable(t *testing.T) {
+	producer := must(connect(t).Producer(ctx, "demo"))
+	var none context.Context
+	func() {
+		defer func() { equal(t, recover() != nil, true) }()
+		producer.Send(none, text("never"))
+	}()
+	must(producer.Append(ctx, text("afterwards")))
+}
+
 func TestContextsThatEndAsRecordsArriveLoseNone(t *testing.T) {
 	client := connect(t)
 	producer := must(client.Producer(ctx, "demo"))

@@ -86,6 +86,16 @@ class Outcome(concurrent.futures.Future[T]):
         logging.getLogger("quorate").exception("a callback of an outcome has failed")
 
   def _publish(self) -> None:
+    """Ctrl-C inside concurrent.futures.wait can leave Future's lock held, so the machine's thread never waits for that."""
+    if not self._condition.acquire(blocking=False):
+      threading.Thread(target=self._set_state, name="quorate outcome", daemon=True).start()
+      return
+    try:
+      self._set_state()
+    finally:
+      self._condition.release()
+
+  def _set_state(self) -> None:
     assert self._ending
     result, error = self._ending
     with contextlib.suppress(concurrent.futures.InvalidStateError):  # Two threads have set the state up.

@@ -615,6 +615,20 @@ class Test(unittest.TestCase):
       outcomes += [machine.submit(str(number)) for number in range(1000)]
       self.assertEqual(concurrent.futures.wait(outcomes, 60).done, set(outcomes))
 
+  def test_an_interrupted_wait_does_not_stall_a_machine(self):
+    class Slow(Echo):
+      def apply(self, command, context):
+        may_apply.wait(60)
+        return command
+
+    may_apply = threading.Event()
+    with self.client.machine("echoes", Slow()) as machine:
+      first, second = machine.submit("first"), machine.submit("second")
+      with first._condition:  # as concurrent.futures.wait leaves it after Ctrl-C
+        may_apply.set()
+        self.assertEqual((second.result(30), first.result(0)), (b"second", b"first"))
+      self.assertEqual(concurrent.futures.wait([first], 60).done, {first})
+
   def test_flush_and_exit_finish_while_threads_send(self):
     done = python(f"""if True:
       import contextlib, quorate, threading
