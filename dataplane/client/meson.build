@@ -34,6 +34,7 @@ qr_client_sources = files(
   'state_machine/requests.c',
   'state_machine/saver.c',
   'state_machine/senders.c',
+  'state_machine/sweeper.c',
 )
 
 subdir('records')

@@ -204,8 +204,9 @@ QUORATE_API int quorate_machine_digest(struct quorate_machine *machine, uint64_t
 QUORATE_API int quorate_machine_save(struct quorate_machine *machine, const void *data,
 				     size_t size_bytes, int timeout_ms, size_t *ret_taken);
 /**
- * Every SAVE needs this call. If the snapshot is complete and has not failed, the library makes it
- * durable, and then trims the log behind the previous one. Does not block.
+ * Every SAVE needs this call, or quorate_machine_fail_snapshot. If the snapshot is complete and has
+ * not failed, the library makes it durable, and then trims the log behind the previous one. Does
+ * not block.
  */
 QUORATE_API void quorate_machine_end_save(struct quorate_machine *machine, bool is_complete);
 /**
@@ -219,6 +220,13 @@ QUORATE_API void quorate_machine_end_save(struct quorate_machine *machine, bool 
  */
 QUORATE_API int quorate_machine_load(struct quorate_machine *machine, int timeout_ms,
 				     const void **ret_data, size_t *ret_size_bytes);
+/**
+ * After SAVE or LOAD: the program has failed. A WARNING then quotes `cause`, which may be NULL. A
+ * failed save is tried again after a pause. After a failed load, do not use the state before the
+ * next LOAD, which brings the previous snapshot. Does not block.
+ * Errors: CONFIG: no snapshot is under way; CORRUPT: none is left to load, so the instance ends.
+ */
+QUORATE_API int quorate_machine_fail_snapshot(struct quorate_machine *machine, const char *cause);
 /** Let this instance save soon, unless a snapshot has all that it has applied. Does not block. */
 QUORATE_API void quorate_machine_request_snapshot(struct quorate_machine *machine);
 

@@ -22,6 +22,7 @@
 #define OFFSETS_MAX (1u << 17)
 #define PENDING_MAX 64u
 #define SENDERS 4u
+#define SNAPSHOT_CHUNKS_MAX ((uint64_t)8)
 #define REMEMBER_NS (3 * STORY_SECOND)
 #define MEMORY_BYTES ((size_t)2 << 20)
 #define TIMEOUT_NS (4 * STORY_SECOND)
@@ -90,6 +91,8 @@ struct run {
 	uint32_t foreigner; /* the client that starts another program, without digests; 0: none */
 	bool ignores_digests;
 	bool loads_wrongly;
+	bool abandons_saves;
+	qr_offset unloadable; /* Loads fail for snapshots from this offset on; 0: for none. */
 };
 
 static struct run *run;
@@ -371,7 +374,8 @@ static bool save(struct program *program)
 
 	if (error == QR_AGAIN)
 		return program->saves_a_copy;
-	dp_instance_end_save(program->instance, error == QR_OK && !sim_percent(world, 5));
+	dp_instance_end_save(program->instance,
+			     error == QR_OK && !run->abandons_saves && !sim_percent(world, 5));
 	program->is_saving = false;
 	seen.saves++;
 	return true;
@@ -384,6 +388,10 @@ static bool load(struct program *program)
 	struct qr_span piece;
 	enum qr_error error;
 
+	if (run->unloadable != 0 && program->instance->event.offset >= run->unloadable) {
+		dp_instance_fail_load(program->instance);
+		return true;
+	}
 	while ((error = dp_instance_load(program->instance, &piece)) == QR_OK &&
 	       piece.size_bytes != 0) {
 		REQUIRE(program->loaded_bytes + piece.size_bytes <= 1u << 16);
@@ -935,13 +943,109 @@ static void a_differing_digest_names_its_offset(void **state)
 	end(run);
 }
 
-static uint64_t snapshot_offset(void)
+static struct dp_catalog read_catalog(void)
 {
 	const struct wire_cursor_reply reply = ask_catalog((struct wire_cursor){0});
 	struct dp_catalog catalog;
 
 	assert_int_equal(dp_catalog_decode(&reply.cursor.note, &catalog), QR_OK);
-	return catalog.latest.offset;
+	return catalog;
+}
+
+static uint64_t snapshot_offset(void)
+{
+	return read_catalog().latest.offset;
+}
+
+/** Let the instances try to save, until they have written so many more chunks. */
+static void attempt_saves(uint64_t count, bool has_faults)
+{
+	const struct sim_log *chunks = &world->oracle.logs[COMMANDS_GROUP + 1];
+	uint64_t goal = chunks->record_count + count;
+
+	for (uint32_t step = 0; chunks->record_count < goal; step++) {
+		REQUIRE(step < 2000);
+		for (uint32_t id = 1; id <= INSTANCES; id++) {
+			if (run->programs[id].instance != NULL)
+				dp_instance_request_snapshot(run->programs[id].instance);
+			sim_client_wake(world, id, world->now_ns);
+		}
+		if (has_faults && sim_percent(world, 25))
+			inject_fault();
+		story_run(run->story, sim_between(world, 1, 500) * STORY_MS);
+	}
+}
+
+/** With no listed snapshot, with one, and with two. New instances then load the moved ones. */
+static void dead_chunks_stay_bounded(void **state)
+{
+	(void)state;
+	for (uint64_t seed = first_seed; seed < first_seed + (seed_count + 3) / 4; seed++) {
+		const struct sim_log *chunks;
+
+		begin(seed)->abandons_saves = true;
+		chunks = &world->oracle.logs[COMMANDS_GROUP + 1];
+		for (uint32_t round = 0; round < 3; round++) {
+			struct dp_catalog before, after;
+
+			await_events(20);
+			before = read_catalog();
+			attempt_saves(50, true);
+			story_run(run->story, 8 * STORY_SECOND);
+			attempt_saves(50, false);
+			settle();
+			after = read_catalog();
+			REQUIRE(chunks->record_count - chunks->cutoff <= 6 * SNAPSHOT_CHUNKS_MAX);
+			REQUIRE(after.latest.offset == before.latest.offset &&
+				after.previous.offset == before.previous.offset);
+			REQUIRE(after.latest.first >= chunks->cutoff &&
+				after.previous.first >= chunks->cutoff);
+			run->unloadable = after.previous.id != 0 ? after.latest.offset : 0;
+			restart(1);
+			settle();
+			run->unloadable = 0;
+			restart(2);
+			settle();
+			run->abandons_saves = false;
+			for (uint32_t step = 0; snapshot_offset() == after.latest.offset; step++) {
+				REQUIRE(step < 100);
+				attempt_saves(1, false);
+			}
+			run->abandons_saves = true;
+			story_run(run->story, 2 * STORY_SECOND); /* for a save that is complete */
+		}
+		end(run);
+	}
+}
+
+static void a_failed_load_gets_the_previous_snapshot(void **state)
+{
+	struct dp_catalog catalog;
+	uint64_t failures;
+
+	(void)state;
+	(void)begin(6);
+	STORY_AWAIT(run->story, world->oracle.logs[COMMANDS_GROUP].cutoff != 0);
+	run->abandons_saves = true;
+	story_run(run->story, 2 * STORY_SECOND);
+	settle();
+	catalog = read_catalog();
+	run->unloadable = catalog.latest.offset;
+	failures = seen.failures;
+	restart(1);
+	await_events(50);
+	settle();
+	assert_int_equal(run->programs[1].instance->warnings[DP_LOADING].error, QR_ABORTED);
+	assert_int_equal(seen.failures, failures);
+
+	run->unloadable = catalog.previous.offset;
+	run->expects_ends = true;
+	restart(1);
+	STORY_AWAIT_IN(run->story, 10 * STORY_MS, 30 * STORY_SECOND,
+		       run->programs[1].instance != NULL &&
+			       run->programs[1].instance->end.error != QR_OK);
+	assert_int_equal(run->programs[1].instance->end.error, QR_CORRUPT);
+	end(run);
 }
 
 static void a_program_without_digests_replaces_no_state(void **state)
@@ -1059,6 +1163,8 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_torn_snapshot_gives_way_to_the_previous_one),
 		cmocka_unit_test(no_snapshot_replaces_commands_with_unpublished_outputs),
 		cmocka_unit_test(a_differing_digest_names_its_offset),
+		cmocka_unit_test(dead_chunks_stay_bounded),
+		cmocka_unit_test(a_failed_load_gets_the_previous_snapshot),
 		cmocka_unit_test(a_program_without_digests_replaces_no_state),
 		cmocka_unit_test(a_wrong_load_ends_its_instance),
 		cmocka_unit_test(an_unconfirmed_snapshot_is_not_listed),

@@ -472,7 +472,7 @@ def transactions_manual(nodes):
 def make():
   logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2", "jobs:partitions=2", "left:partitions=2", "right", "rows:partitions=2",
           "accounts:partitions=2", "words", "shouts", "signups", "elected", "awaited", "events", "awaited-store:partitions=3", "emitted", "unpublished",
-          "trimmed:partitions=2", *(f"{name}:partitions=3" for name in ("crowded", "echoes", "slow", "failing", "large")))
+          "trimmed:partitions=2", *(f"{name}:partitions=3" for name in ("crowded", "echoes", "slow", "failing", "careless", "large")))
   with tap.running_cluster(logs=logs, security="required") as nodes, CLEANUP:
     for name in ("QUORATE_CREDENTIALS", "QUORATE_CONTEXT", "QUORATE_API"):
       os.environ.pop(name, None)

@@ -28,7 +28,7 @@ sys.path.insert(0, f"{CLIENT}/python")
 import quorate  # noqa: E402
 
 MACHINES = ("guarded", "stray", "used", "foreign", "copied", "large", "store", "book", "counter", "kept", "typed", "closed", "paid", "fronted",
-            "hashed", "misused")
+            "hashed", "misused", "careless")
 LOGS = ("demo", "trades", "sink", "wide:partitions=3,record_max=2M", "narrow:partitions=3,record_max=4K", "picky:partitions=3,record_max=2M",
         *(f"{name}:partitions=3" for name in MACHINES))
 WARNINGS = logging.handlers.BufferingHandler(1000)
@@ -207,7 +207,7 @@ def digests_in_snapshots(nodes):
 
 
 def misused_states(nodes):
-  """a save or load that returns the state ends its instance, and an object serves one instance, unless that has applied nothing"""
+  """a save or load that returns the state fails, and an object serves one instance, unless that has applied nothing"""
   class Slotted:
     __slots__ = ("count", "loads")
     __init__, apply, save, load = Tally.__init__, Tally.apply, Tally.save, Tally.load
@@ -236,11 +236,36 @@ def misused_states(nodes):
       check("new object" in str(error_of(reopen)), "a used object")
     with client.machine("misused", Returning()) as machine:
       machine.request_snapshot()
-      check_end(machine, "save has written nothing")
+      await_warning("save has written nothing")
     with client.machine("misused", Tally()) as machine:
       snapshot(machine)
     check_end(client.machine("misused", Returning()), "load has returned")
     equal(count_in(client, "misused"), 3, "the count")
+
+
+def failed_snapshots(nodes):
+  """a failed save ends nothing and leaves few chunks, and a failed load gets the previous snapshot"""
+  class Careless(Tally):
+    mistake = None
+
+    def save(self, stream):
+      if self.mistake == "raises":
+        stream.write(bytes(8 << 20))
+        raise MemoryError("no room")
+      stream.write(b"garbage" if self.mistake else b"%d" % self.count)
+
+  with connect(nodes) as client:
+    with client.machine("careless", state := Careless(), lease=0.1) as machine:
+      for state.mistake in None, "writes garbage":
+        snapshot(machine)
+      state.mistake = "raises"
+      machine.submit("x").result(60)
+      wait_for(lambda: machine.request_snapshot() or client.offsets("careless")[2].start > 400, 120, "dead chunks are trimmed")
+      await_warning("MemoryError: no room")
+      equal(machine.submit("x").result(60), 4, "the count")
+    with client.machine("careless", state := Tally()) as machine:
+      equal((machine.submit("x").result(60), state.loads), (5, 1), "the count and the loads")
+      await_warning("cannot load the latest snapshot (ValueError")
 
 
 def added_partitions(_):
@@ -505,5 +530,5 @@ if __name__ == "__main__":
   else:
     tap.run([refusals, wrong_results, repeated_requests, front_ends, digests_in_snapshots, misused_states, foreign_records, refused_records, stray_records,
              copied_commands, guarded_outputs, clean_exits, wide_outputs, an_outage, a_large_snapshot, the_examples, the_tutorial, retention, rights,
-             added_partitions],
+             failed_snapshots, added_partitions],
             lambda: tap.running_cluster(logs=LOGS))

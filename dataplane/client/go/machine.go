@@ -35,6 +35,7 @@ type Machine struct {
 	// Only the instance's goroutine uses these.
 	stateID         stateID
 	hasChangedState bool
+	step            *Step // that is being applied
 
 	// The client's lock protects the rest.
 	handle   *C.struct_quorate_machine
@@ -86,6 +87,9 @@ type MachineStatus struct {
 // that another instance uses or has changed gets ErrConfig. The options are Lease, and the settings of
 // quorate_machine_open. Machine does not wait, so a later call reports a log that does not exist.
 func (c *Client) Machine(ctx context.Context, log string, state StateMachine, options ...Option) (*Machine, error) {
+	if err := checkMethods(state); err != nil {
+		return nil, err
+	}
 	id, isNew := claim(state)
 	if !isNew {
 		return nil, &Error{Err: ErrConfig,

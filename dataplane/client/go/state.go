@@ -2,6 +2,7 @@ package quorate
 
 /*
 #include <quorate_machines.h>
+#include <stdlib.h>
 
 // With a typed pointer, cgo accepts bytes that lie beside a Go pointer.
 static int save_bytes(struct quorate_machine *machine, const uint8_t *data, size_t size_bytes,
@@ -38,6 +39,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"reflect"
 	"runtime/debug"
 	"time"
 	"unsafe"
@@ -46,9 +48,10 @@ import (
 const leaveLimit = 2 * time.Second // then a successor publishes the rest
 
 // StateMachine is the application's state. One goroutine calls its methods, and never during a Read.
-// A method must not wait for its own instance, as Submit, Read and Close do. A panic ends the instance.
+// A method must not wait for its own instance, as Submit, Read and Close do. A panic ends the instance,
+// except in Save and Load, where it counts as an error.
 //
-// The state may also have any of these methods:
+// The state may also have any of these methods. One of these names with another signature is refused.
 //
 //	OnTimer(step *Step)       // the time of Step.SetTimer has come
 //	Digest() (uint64, bool)   // a hash of the state, after each Apply, OnTimer and Load; false: none this time
@@ -62,17 +65,56 @@ type StateMachine interface {
 	// Apply may depend only on the state, the command and the step. In particular, it must not depend
 	// on the order of a map. It may keep the command, and must not change the result later.
 	Apply(step *Step, command []byte) (result []byte)
-	// Save writes the whole state. An error ends the instance, unless the writer has failed.
+	// Save writes the whole state. After an error, the instance warns and continues.
 	Save(snapshot io.Writer) error
-	// Load replaces the whole state. An error ends the instance, unless the reader has failed.
+	// Load replaces the whole state. After an error it gets the previous snapshot, or the instance ends.
 	Load(snapshot io.Reader) error
+}
+
+type (
+	withTimer    interface{ OnTimer(*Step) }
+	withDigest   interface{ Digest() (uint64, bool) }
+	withElected  interface{ OnElected(uint64) }
+	withDeposed  interface{ OnDeposed() }
+	withWarnings interface{ OnWarning(error) }
+)
+
+// checkMethods refuses an optional method that would never be called. Constant names let the linker
+// still drop unused methods.
+func checkMethods(state StateMachine) error {
+	if state == nil {
+		return invalid("the state is nil")
+	}
+	own := reflect.TypeOf(state)
+	all := own
+	if own.Kind() != reflect.Pointer {
+		all = reflect.PointerTo(own)
+	}
+	has := func(_ reflect.Method, exists bool) bool { return exists }
+	for _, method := range []struct {
+		exists    bool
+		wanted    reflect.Type
+		signature string
+	}{
+		{has(all.MethodByName("OnTimer")), reflect.TypeFor[withTimer](), "OnTimer(*quorate.Step)"},
+		{has(all.MethodByName("Digest")), reflect.TypeFor[withDigest](), "Digest() (uint64, bool)"},
+		{has(all.MethodByName("OnElected")), reflect.TypeFor[withElected](), "OnElected(uint64)"},
+		{has(all.MethodByName("OnDeposed")), reflect.TypeFor[withDeposed](), "OnDeposed()"},
+		{has(all.MethodByName("OnWarning")), reflect.TypeFor[withWarnings](), "OnWarning(error)"},
+	} {
+		if method.exists && !own.Implements(method.wanted) {
+			return invalid(fmt.Sprintf("the state of type %v needs exactly %s: change or rename that method, or pass a pointer",
+				own, method.signature))
+		}
+	}
+	return nil
 }
 
 // Step is one call of Apply or OnTimer, and is valid until that returns. It is the same in all
 // instances, and so are the errors of its methods.
 type Step struct {
 	Offset  uint64    // in the log's partition of commands
-	Time    time.Time // the cluster's; it never falls
+	Time    time.Time // the cluster's, in UTC; it never falls
 	machine *Machine
 }
 
@@ -119,7 +161,11 @@ func (m *Machine) run(running context.Context) {
 	err := errors.New("quorate: a method of the state has ended its goroutine")
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = fmt.Errorf("quorate: a method of the state has panicked: %v\n%s", cause, debug.Stack())
+			place := ""
+			if m.step != nil {
+				place = fmt.Sprintf("at offset %d, ", m.step.Offset)
+			}
+			err = fmt.Errorf("quorate: %sa method of the state has panicked: %v\n%s", place, cause, debug.Stack())
 		}
 		if !m.hasChangedState {
 			claimed.Delete(m.stateID)
@@ -201,14 +247,16 @@ func (m *Machine) nextEvent(running context.Context) (next event, err error) {
 }
 
 func (m *Machine) apply(next *event) error {
-	step := &Step{uint64(next.raw.offset), timeOf(next.raw.time_ns), m}
+	step := &Step{uint64(next.raw.offset), timeOf(next.raw.time_ns).UTC(), m}
+	m.step = step
 	var reply []byte
 	if next.raw.kind == C.QUORATE_EVENT_APPLY {
 		reply = m.state.Apply(step, next.data)
-	} else if state, has := m.state.(interface{ OnTimer(*Step) }); has {
+	} else if state, has := m.state.(withTimer); has {
 		state.OnTimer(step)
 	}
 	digest, hasDigest := m.digest()
+	m.step = nil
 	if !bool(next.raw.wants_reply) && !hasDigest {
 		m.client.lock.Lock()
 		defer m.client.lock.Unlock()
@@ -228,7 +276,7 @@ func (m *Machine) apply(next *event) error {
 }
 
 func (m *Machine) digest() (uint64, bool) {
-	if state, has := m.state.(interface{ Digest() (uint64, bool) }); has {
+	if state, has := m.state.(withDigest); has {
 		return state.Digest()
 	}
 	return 0, false
@@ -237,15 +285,15 @@ func (m *Machine) digest() (uint64, bool) {
 func (m *Machine) notify(next *event) {
 	switch next.raw.kind {
 	case C.QUORATE_EVENT_ELECTED:
-		if state, has := m.state.(interface{ OnElected(uint64) }); has {
+		if state, has := m.state.(withElected); has {
 			state.OnElected(uint64(next.raw.epoch))
 		}
 	case C.QUORATE_EVENT_DEPOSED:
-		if state, has := m.state.(interface{ OnDeposed() }); has {
+		if state, has := m.state.(withDeposed); has {
 			state.OnDeposed()
 		}
 	case C.QUORATE_EVENT_WARNING:
-		if state, has := m.state.(interface{ OnWarning(error) }); has {
+		if state, has := m.state.(withWarnings); has {
 			state.OnWarning(next.err)
 		} else {
 			log.Print(next.err)
@@ -253,11 +301,28 @@ func (m *Machine) notify(next *event) {
 	}
 }
 
+// catch turns a panic into an error.
+func catch(transfer func() error) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("panic: %v", cause)
+		}
+	}()
+	return transfer()
+}
+
+// failSnapshot returns an error if the instance ends.
+func (m *Machine) failSnapshot(cause error) error {
+	text := C.CString(cause.Error())
+	defer C.free(unsafe.Pointer(text))
+	return m.call(context.Background(), func() C.int { return C.quorate_machine_fail_snapshot(m.handle, text) })
+}
+
 func (m *Machine) save(running context.Context) error {
 	stream := &snapshot{machine: m, running: running}
 	buffered := bufio.NewWriterSize(stream, 64<<10)
-	if err := m.state.Save(buffered); err != nil && stream.err == nil {
-		return fmt.Errorf("quorate: the state cannot be saved: %w", err)
+	if err := catch(func() error { return m.state.Save(buffered) }); err != nil && stream.err == nil {
+		return m.failSnapshot(err)
 	}
 	isComplete := buffered.Flush() == nil
 	return m.call(context.Background(), func() C.int { C.quorate_machine_end_save(m.handle, C.bool(isComplete)); return C.QUORATE_OK })
@@ -266,7 +331,10 @@ func (m *Machine) save(running context.Context) error {
 // load leaves the state incomplete if the snapshot cannot be read. Another LOAD or an error follows.
 func (m *Machine) load(running context.Context) (isIncomplete bool, err error) {
 	stream := &snapshot{machine: m, running: running}
-	if err := m.state.Load(stream); err != nil && stream.err == nil {
+	if err := catch(func() error { return m.state.Load(stream) }); err != nil && stream.err == nil {
+		if m.failSnapshot(err) == nil {
+			return true, nil
+		}
 		return true, fmt.Errorf("quorate: the state cannot be loaded: %w", err)
 	}
 	if errors.Is(stream.err, ErrAborted) {

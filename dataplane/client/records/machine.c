@@ -9,6 +9,7 @@
 #include "dataplane/client/records/writer.h"
 
 #include <nettle/sha2.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -484,7 +485,26 @@ int quorate_machine_save(struct quorate_machine *machine, const void *data, size
 
 void quorate_machine_end_save(struct quorate_machine *machine, bool is_complete)
 {
+	if (machine->instance->saver.is_with_program)
+		machine->snapshot_failure[0] = '\0';
 	dp_instance_end_save(machine->instance, is_complete);
+}
+
+int quorate_machine_fail_snapshot(struct quorate_machine *machine, const char *cause)
+{
+	struct dp_instance *instance = machine->instance;
+	bool is_loading = instance->event.kind == QUORATE_EVENT_LOAD;
+
+	if (!is_loading && !instance->saver.is_with_program)
+		return explain_transfer(QR_CONFIG);
+	(void)snprintf(machine->snapshot_failure, sizeof(machine->snapshot_failure), "%s",
+		       cause != NULL ? cause : "");
+	if (is_loading) {
+		dp_instance_fail_load(instance);
+	} else {
+		dp_instance_end_save(instance, false);
+	}
+	return check_alive(machine);
 }
 
 static int check_loaded(void *context)

@@ -15,6 +15,7 @@ struct quorate_machine {
 	struct quorate_transactor *transactor; /* of the outputs */
 	struct dp_reason publishing;	       /* why its latest transaction has failed */
 
+	char snapshot_failure[DP_REASON_BYTES / 2]; /* the program's words; empty: it gave none */
 	struct quorate_event event;
 	struct dp_reason text; /* of that event */
 };

@@ -11,7 +11,7 @@
 
 enum dp_machine_partition { DP_ELECTION, DP_COMMANDS, DP_SNAPSHOTS, DP_MACHINE_PARTITIONS };
 
-/** A complete snapshot. All zeros: none. */
+/** A complete snapshot. For none, all fields but `first` are zero. */
 struct dp_snapshot {
 	uint64_t id;	  /* drawn at random */
 	qr_offset offset; /* it holds the commands before this offset */

@@ -252,6 +252,7 @@ static bool apply(struct dp_instance *instance)
 		if (begins && dp_saver_begin(instance))
 			return true;
 		if (record == NULL || instance->saver.phase == DP_SAVER_WRITING_HEAD ||
+		    instance->saver.phase == DP_SAVER_COPYING ||
 		    (begins && !dp_outbox_has_room(instance)))
 			return false;
 		instance->has_begun = true;

@@ -117,6 +117,7 @@ enum dp_feed_phase {
 	DP_FEED_READING_HEAD, /* it reads the library's part of the snapshot */
 	DP_FEED_LOADING,      /* the program reads its part */
 	DP_FEED_APPLYING,
+	DP_FEED_COPYING, /* the saver takes a snapshot's bytes */
 };
 
 /** Reads commands or a snapshot into the inbox: feed.c, loader.c. */
@@ -145,6 +146,7 @@ struct dp_feed {
 
 	struct dp_snapshot snapshot; /* that it loads */
 	uint64_t unreadable[2];	     /* ids of snapshots */
+	bool has_fallback;	     /* the previous snapshot could replace that one */
 	bool is_partly_loaded;	     /* a load has begun to replace the state, and not finished */
 	bool awaits_bytes;	     /* the latest dp_instance_load has returned QR_AGAIN */
 	qr_node confirmed_leader;    /* it answered a TAIL after no snapshot was loadable */
@@ -187,6 +189,7 @@ enum dp_saver_phase {
 	DP_SAVER_CAMPAIGNING,
 	DP_SAVER_READY,		 /* the snapshot begins before the next record */
 	DP_SAVER_WRITING_HEAD,	 /* no record is applied meanwhile */
+	DP_SAVER_COPYING,	 /* a listed snapshot; likewise */
 	DP_SAVER_WRITING,	 /* the program's bytes */
 	DP_SAVER_TYING,		 /* both partitions together, by a transaction */
 	DP_SAVER_LISTING,	 /* the snapshot in the catalog */
@@ -196,13 +199,22 @@ enum dp_saver_phase {
 	DP_SAVER_TRIMMING_SNAPSHOTS,
 };
 
-/** Saves snapshots, and trims the log: saver.c. */
+/** What the saver does with one lease. */
+enum dp_saver_job {
+	DP_JOB_SAVE,
+	DP_JOB_MOVE,  /* a listed snapshot, past dead chunks */
+	DP_JOB_CLEAR, /* all chunks, because none is listed */
+};
+
+/** Saves snapshots, and trims the log: saver.c, sweeper.c. */
 struct dp_saver {
 	enum dp_saver_phase phase;
+	enum dp_saver_job job;
 	struct dp_catalog catalog; /* as last heard */
 	struct dp_inquiry inquiry;
-	qr_ns look_ns;	/* for the catalog */
-	qr_ns retry_ns; /* after a failure */
+	qr_ns look_ns;		  /* for the catalog */
+	qr_ns retry_ns;		  /* after a failure */
+	uint32_t abandoned_count; /* of saves in a row, by the program */
 	bool is_requested;
 	bool must_fence; /* The first instance wins once, so that plain producers get FENCED. */
 	qr_index epoch;	 /* the saver's, when it began to read the catalog */
@@ -327,6 +339,8 @@ void dp_instance_digest(struct dp_instance *instance, uint64_t digest);
 QR_MUST_USE enum qr_error dp_instance_save(struct dp_instance *instance, struct qr_span *bytes);
 void dp_instance_end_save(struct dp_instance *instance, bool is_complete);
 QR_MUST_USE enum qr_error dp_instance_load(struct dp_instance *instance, struct qr_span *ret_bytes);
+/** During LOAD: give the snapshot up. Ends the instance unless an earlier one can follow. */
+void dp_instance_fail_load(struct dp_instance *instance);
 void dp_instance_request_snapshot(struct dp_instance *instance);
 
 #endif

@@ -103,6 +103,11 @@ void dp_feed_hear_leader(struct dp_instance *instance, qr_node leader);
 void dp_loader_search(struct dp_instance *instance);
 /** The snapshot that is being read is trimmed, or a recovery has taken it back. */
 void dp_loader_reject(struct dp_instance *instance);
+/** False for none, and for a snapshot that this instance has failed to read or load. */
+bool dp_loader_can_read(const struct dp_feed *feed, const struct dp_snapshot *snapshot);
+/** Take up to `max_bytes` of the snapshot, borrowed until the next call. Errors: QR_AGAIN. */
+QR_MUST_USE enum qr_error dp_loader_take(struct dp_feed *feed, size_t max_bytes,
+					 struct qr_span *ret_bytes);
 /** Finish the program's load, or advance to the next one. Returns true if the event is LOAD. */
 bool dp_loader_next(struct dp_instance *instance);
 
@@ -132,5 +137,17 @@ void dp_saver_turn(struct dp_instance *instance);
 bool dp_saver_begin(struct dp_instance *instance);
 /** Give up the snapshot under way, and the lease. */
 void dp_saver_stop(struct dp_instance *instance);
+/** Append the staged bytes, but no short chunk before the end. Returns the room in the stage. */
+uint32_t dp_saver_make_room(struct dp_instance *instance);
+
+/* sweeper.c */
+/** The saver has won its lease, and has read the catalog since. */
+enum dp_saver_job dp_sweeper_choose(struct dp_instance *instance);
+/** Between two records: begin DP_JOB_MOVE. That empties the inbox. */
+void dp_sweeper_begin(struct dp_instance *instance);
+/** A turn in the phase COPYING. */
+void dp_sweeper_copy(struct dp_instance *instance);
+/** The catalog that ends DP_JOB_MOVE or DP_JOB_CLEAR. */
+struct dp_catalog dp_sweeper_catalog(const struct dp_saver *saver);
 
 #endif

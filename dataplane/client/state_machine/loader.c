@@ -5,7 +5,8 @@
  * cursor tells a machine's log from any other, and keeps retention from deleting its records.
  *
  * A recovery without a majority may cut the last chunks off the latest snapshot. The instance then
- * loads the previous one, whose commands are still in the log.
+ * loads the previous one, whose commands are still in the log. So it does if the program's load
+ * fails.
  */
 #include "dataplane/client/state_machine/internal.h"
 
@@ -60,7 +61,7 @@ static enum qr_error open_log(struct dp_feed *feed)
 	return QR_AGAIN;
 }
 
-static bool is_readable(const struct dp_feed *feed, const struct dp_snapshot *snapshot)
+bool dp_loader_can_read(const struct dp_feed *feed, const struct dp_snapshot *snapshot)
 {
 	return snapshot->id != 0 && snapshot->id != feed->unreadable[0] &&
 	       snapshot->id != feed->unreadable[1];
@@ -70,14 +71,17 @@ static void choose(struct dp_instance *instance, const struct dp_catalog *catalo
 {
 	struct dp_feed *feed = &instance->feed;
 	const struct dp_snapshot *snapshot =
-		is_readable(feed, &catalog->latest) ? &catalog->latest : &catalog->previous;
+		dp_loader_can_read(feed, &catalog->latest) ? &catalog->latest : &catalog->previous;
 
-	if (is_readable(feed, snapshot) && snapshot->offset > start &&
+	if (dp_loader_can_read(feed, snapshot) && snapshot->offset > start &&
 	    (snapshot->offset > instance->applied || feed->is_partly_loaded)) {
-		/* The snapshot may hold pending commands, whose results only its saver has had. */
-		dp_instance_fail_pending(instance, DP_LOADING, QR_IN_DOUBT);
+		/* A later snapshot may hold pending commands, but not their results. */
+		if (snapshot->offset > feed->snapshot.offset)
+			dp_instance_fail_pending(instance, DP_LOADING, QR_IN_DOUBT);
 		dp_saver_stop(instance);
 		feed->snapshot = *snapshot;
+		feed->has_fallback = snapshot == &catalog->latest &&
+				     dp_loader_can_read(feed, &catalog->previous);
 		if (++feed->load_count >= LOADS_TO_WARN)
 			dp_instance_warn(instance, DP_LOADING, QR_STALE);
 		dp_feed_enter(instance, DP_FEED_PROBING);
@@ -150,8 +154,7 @@ void dp_loader_reject(struct dp_instance *instance)
 
 /* ---- reading ---- */
 
-/** Take up to `max_bytes` of the snapshot, borrowed until the next call. Errors: QR_AGAIN. */
-static enum qr_error take_bytes(struct dp_feed *feed, size_t max_bytes, struct qr_span *ret_bytes)
+enum qr_error dp_loader_take(struct dp_feed *feed, size_t max_bytes, struct qr_span *ret_bytes)
 {
 	const struct dp_received *chunk = dp_fifo_peek(&feed->inbox);
 
@@ -182,7 +185,7 @@ static enum qr_error load_head(struct dp_instance *instance)
 		struct qr_reader reader;
 		struct qr_span bytes;
 
-		if (take_bytes(feed, DP_STAGE_BYTES - feed->head_bytes, &bytes) != QR_OK)
+		if (dp_loader_take(feed, DP_STAGE_BYTES - feed->head_bytes, &bytes) != QR_OK)
 			return QR_AGAIN;
 		if (bytes.size_bytes == 0)
 			return QR_UNSUPPORTED;
@@ -219,8 +222,21 @@ enum qr_error dp_instance_load(struct dp_instance *instance, struct qr_span *ret
 		return QR_CONFIG;
 	if (instance->feed.phase != DP_FEED_LOADING || instance->end.error != QR_OK)
 		return QR_ABORTED;
-	instance->feed.awaits_bytes = take_bytes(&instance->feed, SIZE_MAX, ret_bytes) != QR_OK;
+	instance->feed.awaits_bytes = dp_loader_take(&instance->feed, SIZE_MAX, ret_bytes) != QR_OK;
 	return instance->feed.awaits_bytes ? QR_AGAIN : QR_OK;
+}
+
+void dp_instance_fail_load(struct dp_instance *instance)
+{
+	QR_ASSERT(instance->event.kind == QUORATE_EVENT_LOAD);
+	if (instance->feed.phase != DP_FEED_LOADING)
+		return; /* The library has given that snapshot up first. */
+	if (!instance->feed.has_fallback) {
+		dp_instance_end(instance, DP_LOADING, QR_CORRUPT);
+		return;
+	}
+	dp_instance_warn(instance, DP_LOADING, QR_ABORTED);
+	dp_loader_reject(instance);
 }
 
 bool dp_loader_next(struct dp_instance *instance)

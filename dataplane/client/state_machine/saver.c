@@ -15,22 +15,31 @@
  * follow its commit. A second transaction therefore proves that they are stored.
  *
  * A crash leaves chunks that no catalog lists, or a log that is not trimmed. The next snapshots
- * remove both.
+ * remove both. If those keep failing, the saver sweeps before it tries again (sweeper.c).
  */
 #include "dataplane/client/state_machine/internal.h"
 
 #define CHUNK_BYTES (32u << 10)
 #define STUCK_NS (600000 * QR_MS)
 #define OVERDUE_FACTOR 8u
+#define DOUBLINGS_MAX 5u /* of the pause after an abandoned save */
 #define LOOK_NS (1000 * QR_MS)
 #define DIGESTS_WAIT_NS (10000 * QR_MS) /* The elected instance may give no digests. */
 
 _Static_assert(CHUNK_BYTES + DP_HEAD_ROW_BYTES + QUORATE_REPLY_BYTES_MAX <= DP_STAGE_BYTES,
 	       "any row of a head fits behind an incomplete chunk");
 
+static qr_ns pause_ns(const struct dp_saver *saver)
+{
+	return saver->candidate.config.lease_ms * QR_MS / 4;
+}
+
 void dp_instance_request_snapshot(struct dp_instance *instance)
 {
-	instance->saver.is_requested = true;
+	struct dp_saver *saver = &instance->saver;
+
+	saver->is_requested = true;
+	saver->retry_ns = qr_earlier(saver->retry_ns, instance->now_ns + pause_ns(saver));
 	instance->due_ns = 0;
 }
 
@@ -42,6 +51,8 @@ void dp_saver_stop(struct dp_instance *instance)
 	dp_inquiry_cancel(&saver->inquiry);
 	if (saver->phase != DP_SAVER_IDLE)
 		dp_candidate_resign(&saver->candidate);
+	if (instance->feed.phase == DP_FEED_COPYING)
+		dp_feed_enter(instance, DP_FEED_APPLYING);
 	saver->phase = DP_SAVER_IDLE;
 	instance->due_ns = 0;
 }
@@ -53,7 +64,7 @@ static void fail(struct dp_instance *instance, enum dp_activity activity, enum q
 
 	dp_saver_stop(instance);
 	dp_instance_warn(instance, activity, error);
-	saver->retry_ns = instance->now_ns + *lease_ms * QR_MS / 4;
+	saver->retry_ns = instance->now_ns + (pause_ns(saver) << saver->abandoned_count);
 	/* Programs that save for longer than a lease without a poll would replace each other. */
 	if (error == QR_FENCED) {
 		*lease_ms =
@@ -132,6 +143,28 @@ static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset 
 	saver->is_torn |= offset != saver->snapshot.first + sequence;
 }
 
+static void begin_job(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	const struct dp_producer_config config = {.fence = {WIRE_FENCING_HOLD, saver->epoch},
+						  .on_done = on_done};
+
+	saver->job = dp_sweeper_choose(instance);
+	saver->step_ns = instance->now_ns;
+	if (saver->job == DP_JOB_CLEAR) {
+		saver->snapshot = (struct dp_snapshot){.first = saver->candidate.end};
+		saver->phase = DP_SAVER_LISTING;
+	} else if (dp_appender_open(&saver->appender, instance, DP_SNAPSHOTS, config)) {
+		saver->snapshot =
+			(struct dp_snapshot){.id = qr_prng_next(&instance->client->prng) | 1};
+		saver->staged_at = saver->staged_end = 0;
+		saver->is_torn = false;
+		saver->phase = DP_SAVER_READY;
+	} else {
+		fail(instance, DP_SAVING, QR_NO_MEMORY);
+	}
+}
+
 /** Follow the catalog. The saver needs one that was read after its win. */
 static void decide(struct dp_instance *instance)
 {
@@ -168,26 +201,19 @@ static void decide(struct dp_instance *instance)
 	} else if (saver->epoch == 0) {
 		dp_candidate_campaign(&saver->candidate);
 		saver->phase = DP_SAVER_CAMPAIGNING;
-	} else if (dp_appender_open(
-			   &saver->appender, instance, DP_SNAPSHOTS,
-			   (struct dp_producer_config){.fence = {WIRE_FENCING_HOLD, saver->epoch},
-						       .on_done = on_done})) {
-		saver->phase = DP_SAVER_READY;
-		saver->step_ns = instance->now_ns;
 	} else {
-		fail(instance, DP_SAVING, QR_NO_MEMORY);
+		begin_job(instance);
 	}
 }
 
 /* ---- writing ---- */
 
-/** Append the staged bytes, but no short chunk before the end. Returns the room in the stage. */
-static uint32_t append_chunks(struct dp_instance *instance)
+uint32_t dp_saver_make_room(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
 	uint32_t chunk_bytes = (uint32_t)qr_earlier(
 		CHUNK_BYTES, dp_appender_room_bytes(&saver->appender, instance->log_max_bytes));
-	bool has_more = saver->is_with_program || saver->phase == DP_SAVER_WRITING_HEAD;
+	bool has_more = saver->is_with_program || saver->phase < DP_SAVER_WRITING;
 	uint32_t left_bytes;
 
 	while ((left_bytes = saver->staged_end - saver->staged_at) >=
@@ -219,16 +245,14 @@ static void begin_head(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
 
-	saver->snapshot = (struct dp_snapshot){.id = qr_prng_next(&instance->client->prng) | 1,
-					       .offset = instance->applied,
-					       .volume = instance->volume};
+	saver->snapshot.offset = instance->applied;
+	saver->snapshot.volume = instance->volume;
 	saver->head = (struct dp_head){.version = instance->version,
 				       .time_ns = instance->time_ns,
 				       .timer_ns = instance->timer_ns,
 				       .uses_digests = instance->agreement != DP_NO_DIGESTS,
 				       .digest = instance->state_digest};
-	saver->staged_at = saver->staged_end = 0;
-	saver->is_requested = saver->is_torn = false;
+	saver->is_requested = false;
 	saver->phase = DP_SAVER_WRITING_HEAD;
 }
 
@@ -241,14 +265,14 @@ bool dp_saver_begin(struct dp_instance *instance)
 
 	if (saver->phase == DP_SAVER_READY && !awaits_version &&
 	    dp_producer_is_open(saver->appender.producer))
-		begin_head(instance);
+		(saver->job == DP_JOB_MOVE ? dp_sweeper_begin : begin_head)(instance);
 	if (saver->phase != DP_SAVER_WRITING_HEAD)
 		return false;
 	QR_ASSERT(saver->snapshot.offset == instance->applied);
 	while (!is_complete) {
 		struct qr_writer writer;
 
-		if (append_chunks(instance) == 0)
+		if (dp_saver_make_room(instance) == 0)
 			return false;
 		writer = qr_writer_over(instance->stage + saver->staged_end,
 					DP_STAGE_BYTES - saver->staged_end);
@@ -276,7 +300,7 @@ enum qr_error dp_instance_save(struct dp_instance *instance, struct qr_span *byt
 	saver->step_ns = instance->now_ns;
 	while (bytes->size_bytes != 0) {
 		uint32_t size_bytes =
-			(uint32_t)qr_earlier(append_chunks(instance), bytes->size_bytes);
+			(uint32_t)qr_earlier(dp_saver_make_room(instance), bytes->size_bytes);
 
 		if (size_bytes == 0)
 			return QR_AGAIN;
@@ -296,8 +320,12 @@ void dp_instance_end_save(struct dp_instance *instance, bool is_complete)
 	saver->is_with_program = false;
 	saver->step_ns = instance->now_ns;
 	instance->due_ns = 0;
-	if (!is_complete && saver->phase == DP_SAVER_WRITING && instance->end.error == QR_OK)
+	if (is_complete) {
+		saver->abandoned_count = 0;
+	} else if (saver->phase == DP_SAVER_WRITING && instance->end.error == QR_OK) {
 		fail(instance, DP_SAVING, QR_ABORTED);
+		saver->abandoned_count += saver->abandoned_count < DOUBLINGS_MAX;
+	}
 }
 
 /** True if the elected instance has confirmed the saved state, or the machine uses no digests. */
@@ -319,7 +347,7 @@ static void write_chunks(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
 
-	(void)append_chunks(instance);
+	(void)dp_saver_make_room(instance);
 	if (saver->is_with_program || saver->staged_end != 0 ||
 	    dp_producer_pending(saver->appender.producer) != 0)
 		return;
@@ -365,7 +393,10 @@ static qr_offset first_needed_chunk(const struct dp_catalog *catalog)
 static void list(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
-	const struct dp_catalog listed = {saver->snapshot, saver->catalog.latest};
+	const struct dp_catalog known = saver->catalog;
+	const struct dp_catalog listed =
+		saver->job == DP_JOB_SAVE ? (struct dp_catalog){saver->snapshot, known.latest}
+					  : dp_sweeper_catalog(saver);
 	const struct wire_cursor request = {.op = WIRE_CURSOR_SET,
 					    .seen = saver->inquiry.reply.applied,
 					    .offset = first_needed_command(&listed),
@@ -373,15 +404,16 @@ static void list(struct dp_instance *instance)
 	enum qr_error error =
 		dp_inquiry_cursor(&saver->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR, request);
 
-	QR_ASSERT(listed.latest.offset > listed.previous.offset);
+	QR_ASSERT(listed.latest.offset > listed.previous.offset || saver->job == DP_JOB_CLEAR);
+	QR_ASSERT(listed.latest.offset >= known.latest.offset);
 	QR_ASSERT(is_trusted(instance));
 	if (error == QR_OK)
 		error = dp_catalog_decode(&saver->inquiry.reply.cursor.note, &saver->catalog);
-	if (error == QR_OK && saver->catalog.latest.id == listed.latest.id) {
+	if (error == QR_OK && memcmp(&saver->catalog, &listed, sizeof(listed)) == 0) {
 		saver->phase = DP_SAVER_TRIMMING_COMMANDS;
-	} else if (error == QR_OK && saver->catalog.latest.id != listed.previous.id) {
-		dp_saver_stop(
-			instance); /* Another saver was first, and may have trimmed these chunks. */
+	} else if (error == QR_OK && memcmp(&saver->catalog, &known, sizeof(known)) != 0) {
+		/* Another saver was first, and may have trimmed these chunks. */
+		dp_saver_stop(instance);
 	} else if (error != QR_OK && error != QR_AGAIN) {
 		fail(instance, DP_SAVING, error);
 	}
@@ -415,7 +447,6 @@ static void trim(struct dp_instance *instance)
 	qr_offset before = (trims_commands ? first_needed_command : first_needed_chunk)(catalog);
 	enum qr_error error;
 
-	QR_ASSERT(catalog->latest.id == saver->snapshot.id);
 	QR_ASSERT(before <= (trims_commands ? catalog->latest.offset - 1 : catalog->latest.first));
 	error = dp_inquiry_trim(&saver->inquiry, trims_commands ? DP_COMMANDS : DP_SNAPSHOTS,
 				before);
@@ -457,6 +488,8 @@ void dp_saver_turn(struct dp_instance *instance)
 		fail(instance, DP_SAVING, dp_producer_error(saver->appender.producer));
 	} else if (needs_program && dp_instance_await(instance, saver->step_ns + STUCK_NS)) {
 		fail(instance, DP_SAVING, QR_STALE);
+	} else if (saver->phase == DP_SAVER_COPYING) {
+		dp_sweeper_copy(instance);
 	} else if (saver->phase == DP_SAVER_WRITING) {
 		write_chunks(instance);
 	}

@@ -367,8 +367,8 @@ static int start_group(const struct reading *reading, bool commits, struct place
 		starts[count++] = at.next;
 	}
 	if (commits && count != 0) {
-		error = dp_admin_start_group(reading->lease->client, reading->lease->log, reading->group,
-					     partitions, starts, count);
+		error = dp_admin_start_group(reading->lease->client, reading->lease->log,
+					     reading->group, partitions, starts, count);
 	}
 	for (size_t i = 0; i < count; i++)
 		places->offsets[partitions[i]] = starts[i];

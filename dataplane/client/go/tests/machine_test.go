@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ type journal struct {
 	save   func(io.Writer) error
 	load   func(io.Reader) error
 	epochs chan uint64
+	warned atomic.Value // the latest warning
 }
 
 func (j *journal) Apply(step *quorate.Step, command []byte) []byte {
@@ -50,6 +52,13 @@ func (j *journal) OnElected(epoch uint64) {
 	if j.epochs != nil {
 		j.epochs <- epoch
 	}
+}
+
+func (j *journal) OnWarning(err error) { j.warned.Store(err.Error()) }
+
+func (j *journal) hasWarned(words string) bool {
+	text, _ := j.warned.Load().(string)
+	return strings.Contains(text, words)
 }
 
 func eventually(t *testing.T, condition func() bool) {
@@ -135,20 +144,55 @@ func TestAFailureOfTheStateEndsTheInstance(t *testing.T) {
 		{"cannot be loaded: broken", &journal{load: func(io.Reader) error { return broken }}},
 		{"panicked: broken", failOn("panicked: broken", func() { panic(broken) })},
 		{"ended its goroutine", failOn("ended its goroutine", runtime.Goexit)},
-		{"cannot be saved: broken", &journal{save: func(io.Writer) error { return broken }}},
 	} {
 		machine := must(client.Machine(ctx, "failing", failing.state, quorate.Lease(200*time.Millisecond)))
 		eventually(t, func() bool { return machine.IsElected() || machine.Err() != nil })
 		if _, err := machine.Submit(ctx, []byte(failing.words)); failing.state.before != nil {
 			is(t, err, quorate.ErrInDoubt, failing.words)
 		}
-		machine.RequestSnapshot()
 		<-machine.Done()
+		equal(t, strings.Contains(machine.Err().Error(), "at offset "), strings.HasPrefix(failing.words, "panicked"))
 		is(t, machine.Read(ctx, func() { t.Error("a read after the end") }), machine.Err(), failing.words)
 		err := second(machine.Submit(ctx, nil))
 		equal(t, err == machine.Err() && !errors.Is(err, quorate.ErrInDoubt), true)
 	}
 	equal(t, len(values(client, "unpublished")), 0)
+}
+
+func TestAFailedSaveOrLoadEndsNothing(t *testing.T) {
+	client, saves, loads := connect(t), 0, 0
+	state := &journal{before: func(step *quorate.Step, _ string) { equal(t, step.Time.Location(), time.UTC) }}
+	state.save = func(snapshot io.Writer) error {
+		if saves++; saves == 1 {
+			panic("broken")
+		}
+		return second(snapshot.Write(state.text))
+	}
+	saver := must(client.Machine(ctx, "careless", state, quorate.Lease(100*time.Millisecond)))
+	for _, command := range []string{"a", "b"} {
+		must(saver.Submit(ctx, []byte(command)))
+		earlier := must(saver.Status()).Snapshot
+		eventually(t, func() bool { return must(saver.Status()).Snapshot > earlier || saver.RequestSnapshot() != nil })
+	}
+	equal(t, state.hasWarned("panic: broken"), true)
+	late := &journal{}
+	late.load = func(snapshot io.Reader) (err error) {
+		late.text, err = io.ReadAll(snapshot)
+		if loads++; loads == 1 {
+			return errors.New("unknown format")
+		}
+		return err
+	}
+	equal(t, must(client.Machine(ctx, "careless", late)).Read(ctx, func() { equal(t, string(late.text), "ab") }), nil)
+	equal(t, late.hasWarned("unknown format"), true)
+}
+
+type misdeclared struct{ journal }
+
+func (*misdeclared) Digest() uint64 { return 0 }
+
+func TestAMethodThatWouldNeverRunIsRefused(t *testing.T) {
+	is(t, second(connect(t).Machine(ctx, "careless", &misdeclared{})), quorate.ErrConfig, "Digest() (uint64, bool)")
 }
 
 func TestALoadBeginsAgainIfItsSnapshotIsTrimmed(t *testing.T) {

@@ -25,6 +25,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -410,6 +411,55 @@ public final class BindingTest {
     thrown(IllegalStateException.class, second.kept::read);
     saver.close();
     thrown(IllegalArgumentException.class, () -> client.machine(log, Map.of(), first));
+  }
+
+  void testMachineOutlivesFailedSnapshots() {
+    AtomicLong transfers = new AtomicLong();
+    List<String> warnings = new CopyOnWriteArrayList<>();
+    class Careless extends Bytes {
+      @Override
+      public byte[] apply(byte[] command, Context context) {
+        thrown(IllegalArgumentException.class, () -> context.emitTo("demo", -1, RECORD));
+        context.emitTo("demo", 0, RECORD);
+        return super.apply(command, context);
+      }
+
+      @Override
+      public void save(OutputStream out) throws IOException {
+        if (transfers.getAndIncrement() == 0) {
+          throw new OutOfMemoryError("no room");
+        }
+        super.save(out);
+      }
+
+      @Override
+      public void load(InputStream in) throws IOException {
+        if (transfers.getAndIncrement() == 0) {
+          throw new IOException("unknown format");
+        }
+        super.load(in);
+      }
+
+      @Override
+      public void onWarning(QuorateException warning) {
+        warnings.add(warning.getMessage());
+      }
+    }
+
+    Bytes first = new Careless();
+    try (Machine<Bytes> saver = client.machine(log, Map.of("lease_ms", 100), first)) {
+      for (int round = 0; round < 2; round++) {
+        saver.submit("5".getBytes(UTF_8)).join();
+        long earlier = saver.status().snapshot();
+        until(() -> {
+          saver.requestSnapshot();
+          return saver.status().snapshot() > earlier;
+        });
+      }
+    }
+    transfers.set(0);
+    equal(client.machine(log, Map.of(), new Careless()).read(state -> state.bytes).join(), first.bytes);
+    equal(warnings.toString().matches(".*no room.*unknown format.*"), true);
   }
 
   void testMachineDeadlocksNothing() throws Exception {

@@ -64,10 +64,10 @@ class StateMachine(Protocol):
     """Change the state, and return the result. That must be bytes, a str or None if the command has a sender. An exception ends the instance."""
 
   def save(self, stream: IO[bytes], /) -> object:
-    """Write the state to the stream."""
+    """Write the state to the stream. After an exception, the instance warns and continues."""
 
   def load(self, stream: IO[bytes], /) -> object:
-    """Replace the whole state by what `save` has written. Set it in this object, rather than return it."""
+    """Replace the whole state by what `save` has written. Set it in this object, rather than return it. After an exception, it gets the previous snapshot."""
 
 
 S = TypeVar("S", bound=StateMachine)
@@ -337,13 +337,24 @@ class Machine(Resource, Generic[S]):
       else:
         with io.BufferedReader(snapshot) as reader:
           _states.load_checked(self._state, self._state.load, reader)
-    except Exception:
+    except Exception as error:
       if not snapshot.has_failed:  # Otherwise the library warns, or brings another LOAD.
+        if self._fail_snapshot(error):
+          return
         raise
     if saves:
       self._call("end_save", not snapshot.has_failed)
     elif not snapshot.has_failed:
       self._give_digest()
+
+  def _fail_snapshot(self, error: Exception) -> bool:
+    """Returns False if the instance ends."""
+    _logger.debug("a snapshot of log %r has failed", self.log, exc_info=error)
+    try:
+      self._call("fail_snapshot", f"{type(error).__name__}: {error}".encode(errors="replace"))
+    except Error:
+      return False
+    return True
 
 
 def _end_error(cause: BaseException | None, in_doubt: bool) -> Error:

@@ -111,6 +111,7 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "machine_digest": (c_int, c_void_p, c_uint64),
   "machine_save": (c_int, c_void_p, c_char_p, c_size_t, c_int, POINTER(c_size_t)),
   "machine_end_save": (None, c_void_p, c_bool),
+  "machine_fail_snapshot": (c_int, c_void_p, c_char_p),
   "machine_load": (c_int, c_void_p, c_int, c_void_p, POINTER(c_size_t)),
   "machine_request_snapshot": (None, c_void_p),
   "machine_status": (c_int, c_void_p, POINTER(MachineStatus)),

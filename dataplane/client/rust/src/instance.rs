@@ -27,11 +27,12 @@ pub trait StateMachine: Send + 'static {
     /// Applies a command. The instance that has submitted it gets the result.
     fn apply(&mut self, command: &[u8], context: &mut Context<'_>) -> Vec<u8>;
 
-    /// Writes the whole state. Return an error of `output`; any other error ends the instance.
+    /// Writes the whole state. After an error or a panic, the instance warns and continues.
     fn save(&self, output: &mut dyn Write) -> io::Result<()>;
 
     /// Replaces the whole state by what `save` has written. Return an error of `input`, and another
-    /// load follows. Any other error ends the instance.
+    /// load follows. After any other error, or a panic, that load gets the previous snapshot. Without
+    /// one, the instance ends.
     fn load(&mut self, input: &mut dyn BufRead) -> io::Result<()>;
 
     /// The time of [`Context::set_timer`] has come. The timer is now unset.
@@ -96,7 +97,7 @@ pub(crate) struct Instance<S> {
 
 impl<S: StateMachine> Instance<S> {
     pub fn run(self, state: S) {
-        let Err(cause) = catch(|| self.serve(state));
+        let Err(cause) = catch(None, || self.serve(state));
         let mut waiting = lock(&self.waiting);
         let (commands, reads) = (mem::take(&mut waiting.commands), mem::take(&mut waiting.reads));
         waiting.end = Some(cause.clone());
@@ -118,7 +119,9 @@ impl<S: StateMachine> Instance<S> {
             let event = self.next(&mut data).inspect_err(|_| self.finish_event())?;
             let error = (event.error != sys::QUORATE_OK).then(|| Error::from_code(event.error, &data));
             match event.kind {
-                sys::QUORATE_EVENT_APPLY | sys::QUORATE_EVENT_TIMER => self.apply(&mut state, &event, &data),
+                sys::QUORATE_EVENT_APPLY | sys::QUORATE_EVENT_TIMER => {
+                    catch(Some(event.offset), || Ok(self.apply(&mut state, &event, &data)))?;
+                }
                 sys::QUORATE_EVENT_DUPLICATE => self.answer(error.map_or_else(|| Ok(data.clone()), Err)),
                 sys::QUORATE_EVENT_FAILED => self.answer(Err(Error::from_code(event.error, &data).in_doubt(true))),
                 sys::QUORATE_EVENT_SYNCED => synced.push_back(error),
@@ -196,9 +199,9 @@ impl<S: StateMachine> Instance<S> {
 
     fn save(&self, state: &S) -> Result<()> {
         let mut output = BufWriter::with_capacity(1 << 16, Snapshot::new(self));
-        let result = catch(|| Ok(state.save(&mut output).and_then(|()| output.flush())));
+        let result = catch(None, || Ok(state.save(&mut output).and_then(|()| output.flush())));
         let (snapshot, _unwritten) = output.into_parts();
-        let is_complete = result.and_then(|result| snapshot.conclude("save", result));
+        let is_complete = snapshot.conclude("save", result);
         // SAFETY: Locked.
         self.handle.with(|raw, _| unsafe { sys::quorate_machine_end_save(raw, matches!(is_complete, Ok(true))) });
         is_complete.map(drop)
@@ -206,7 +209,7 @@ impl<S: StateMachine> Instance<S> {
 
     fn load(&self, state: &mut S) -> Result<bool> {
         let mut input = Snapshot::new(self);
-        let result = state.load(&mut input);
+        let result = catch(None, || Ok(state.load(&mut input)));
         let is_whole = input.conclude("load", result)?;
         if let Some(digest) = is_whole.then(|| state.digest()).flatten() {
             // SAFETY: Locked.
@@ -220,11 +223,12 @@ fn application(what: &str) -> Error {
     Error::new(ErrorKind::Application, format!("the state machine has {what}"))
 }
 
-/// Turns a panic into an error.
-fn catch<R>(work: impl FnOnce() -> Result<R>) -> Result<R> {
+/// Turns a panic into an error, which names the offset of a command.
+fn catch<R>(offset: Option<u64>, work: impl FnOnce() -> Result<R>) -> Result<R> {
     panic::catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|payload| {
         let text = payload.downcast_ref::<String>().map(String::as_str).or(payload.downcast_ref().copied());
-        Err(application(&format!("panicked: {}", text.unwrap_or("no message"))))
+        let place = offset.map(|offset| format!(" (at offset {offset})")).unwrap_or_default();
+        Err(application(&format!("panicked: {}{place}", text.unwrap_or("no message"))))
     })
 }
 
@@ -245,14 +249,20 @@ impl<'a, S: StateMachine> Snapshot<'a, S> {
         result.map_err(|error| io::Error::other(self.failure.get_or_insert(error).clone()))
     }
 
-    /// Returns false if the library has aborted the stream. An error ends the instance.
-    fn conclude(self, verb: &str, result: io::Result<()>) -> Result<bool> {
-        match (self.failure, result) {
-            (Some(failure), _) if failure.kind() == ErrorKind::Aborted => Ok(false),
-            (Some(failure), _) => Err(failure),
-            (None, Err(error)) => Err(application(&format!("failed to {verb}: {error}"))),
-            (None, Ok(())) => Ok(true),
-        }
+    /// Returns false if the snapshot is given up. An error ends the instance.
+    fn conclude(self, verb: &str, result: Result<io::Result<()>>) -> Result<bool> {
+        let error = match (self.failure, result) {
+            (Some(failure), _) if failure.kind() == ErrorKind::Aborted => return Ok(false),
+            (Some(failure), _) => return Err(failure),
+            (None, Ok(Ok(()))) => return Ok(true),
+            (None, Ok(Err(error))) => application(&format!("failed to {verb}: {error}")),
+            (None, Err(panic)) => panic,
+        };
+        let cause = c_string(&error.to_string()).unwrap_or_default();
+        // SAFETY: Locked.
+        let code =
+            self.instance.handle.with(|raw, _| unsafe { sys::quorate_machine_fail_snapshot(raw, cause.as_ptr()) });
+        if code == sys::QUORATE_OK { Ok(false) } else { Err(error) }
     }
 }
 

@@ -165,6 +165,7 @@ unsafe extern "C" {
     pub fn quorate_machine_digest(machine: *mut quorate_machine, digest: u64) -> c_int;
     pub fn quorate_machine_save(machine: *mut quorate_machine, data: *const c_void, size_bytes: usize, timeout_ms: c_int, ret_taken: *mut usize) -> c_int;
     pub fn quorate_machine_end_save(machine: *mut quorate_machine, is_complete: bool);
+    pub fn quorate_machine_fail_snapshot(machine: *mut quorate_machine, cause: *const c_char) -> c_int;
     pub fn quorate_machine_load(machine: *mut quorate_machine, timeout_ms: c_int, ret_data: *mut *const c_void, ret_size_bytes: *mut usize) -> c_int;
     pub fn quorate_machine_request_snapshot(machine: *mut quorate_machine);
     pub fn quorate_machine_status(machine: *const quorate_machine, ret_status: *mut quorate_machine_status) -> c_int;

@@ -447,6 +447,7 @@ struct Tally {
     bytes: Vec<u8>,
     is_fragile: bool,
     failed_loads: usize,
+    warnings: Option<mpsc::Sender<String>>,
     /// An apply or a load waits for the sender's drop.
     gate: Option<mpsc::Receiver<()>>,
 }
@@ -472,6 +473,10 @@ impl StateMachine for Tally {
         self.gate.iter().flatten().count();
         input.read_to_end(&mut self.bytes).inspect_err(|_| self.failed_loads += 1)?;
         if self.is_fragile { Err(io::Error::other("fragile")) } else { Ok(()) }
+    }
+
+    fn on_warning(&self, warning: &quorate::Error) {
+        self.warnings.iter().for_each(|sender| _ = sender.send(warning.to_string()));
     }
 }
 
@@ -577,14 +582,20 @@ fn save_more(machine: &Machine<Tally>) {
 }
 
 #[test]
-fn machines_end_if_a_save_or_load_fails() {
+fn machines_outlive_a_failed_save_and_end_without_a_snapshot_to_load() {
     let (client, log) = (connect(), "three-failing");
-    let saver = ok(client.machine(log, fragile()));
+    let (sender, warnings) = mpsc::channel();
+    let warned = || Tally { warnings: Some(sender.clone()), ..fragile() };
+    let saver = ok(client.machine(log, warned()));
     ok(saver.submit("first"));
     saver.request_snapshot().unwrap();
-    assert!(saver.ended().wait().unwrap_err().to_string().contains("failed to save: fragile"));
-    save_more(&ok(client.machine(log, Tally::default())));
-    assert!(ok(client.machine(log, fragile())).ended().wait().unwrap_err().to_string().contains("failed to load"));
+    assert!(warnings.recv_timeout(LONG).unwrap().contains("failed to save: fragile"));
+    ok(saver.submit("second"));
+    ok(saver.close());
+    let sound = ok(client.machine(log, Tally::default()));
+    (0..2).for_each(|_| save_more(&sound));
+    assert!(ok(client.machine(log, warned())).ended().wait().unwrap_err().to_string().contains("failed to load"));
+    assert!(warnings.try_iter().any(|warning| warning.contains("cannot load the latest snapshot")));
 }
 
 #[test]

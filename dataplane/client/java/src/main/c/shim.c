@@ -114,6 +114,7 @@ INT(machineReply, quorate_machine_reply(P(h), P(data), size), jlong h, jlong dat
 INT(machineDigest, quorate_machine_digest(P(h), digest), jlong h, jlong digest)
 INT(machineSave, quorate_machine_save(P(h), P(data), size, 0, P(out)), jlong h, jlong data, jint size, jlong out)
 VOID(machineEndSave, quorate_machine_end_save(P(h), is_complete), jlong h, jboolean is_complete)
+INT(machineFailSnapshot, quorate_machine_fail_snapshot(P(h), P(cause)), jlong h, jlong cause)
 INT(machineLoad, quorate_machine_load(P(h), 0, P(out), P(out + 8)), jlong h, jlong out)
 VOID(machineRequestSnapshot, quorate_machine_request_snapshot(P(h)), jlong h)
 INT(machineStatus, quorate_machine_status(P(h), P(out)), jlong h, jlong out)

@@ -87,7 +87,16 @@ public final class Machine<S extends StateMachine> extends Handle {
 
     @Override
     public void emit(String log, LogRecord record) {
-      call(machine -> Native.machineEmit(machine, arena.text(log), arena.records(-1, -1, List.of(record))));
+      add(log, -1, record);
+    }
+
+    @Override
+    public void emitTo(String log, int partition, LogRecord record) {
+      add(log, partition(partition), record);
+    }
+
+    private void add(String log, int partition, LogRecord record) {
+      call(machine -> Native.machineEmit(machine, arena.text(log), arena.records(partition, -1, List.of(record))));
     }
 
     @Override
@@ -331,7 +340,9 @@ public final class Machine<S extends StateMachine> extends Handle {
         Poller.POOL.execute(() -> ended.complete(null));
       } else {
         fail(ended, cause, false);
-        Poller.POOL.execute(() -> Poller.LOG.log(System.Logger.Level.ERROR, "a state machine has ended", cause));
+        int kind = event.getInt(Native.Event.KIND);
+        String place = kind == Native.EVENT_APPLY || kind == Native.EVENT_TIMER ? " at offset " + context.offset() : "";
+        Poller.POOL.execute(() -> Poller.LOG.log(System.Logger.Level.ERROR, "a state machine has ended" + place, cause));
       }
     }
   }

@@ -204,6 +204,7 @@ final class Native {
   static native int machineDigest(long handle, long digest);
   static native int machineSave(long handle, long data, int size, long out);
   static native void machineEndSave(long handle, boolean isComplete);
+  static native int machineFailSnapshot(long handle, long cause);
   static native int machineLoad(long handle, long out);
   static native void machineRequestSnapshot(long handle);
   static native int machineStatus(long handle, long out);

@@ -42,8 +42,8 @@ final class Snapshots {
   private boolean run(Transfer transfer) throws IOException {
     try {
       transfer.run();
-    } catch (IOException | RuntimeException e) {
-      if (!aborted) { // else the application may have wrapped the stream's exception
+    } catch (IOException | RuntimeException | VirtualMachineError e) {
+      if (!aborted && !fail(e)) { // after an abort, the application may have wrapped the stream's exception
         throw e;
       }
     } finally {
@@ -52,6 +52,15 @@ final class Snapshots {
       }
     }
     return !aborted;
+  }
+
+  /** Gives the snapshot up. Returns false if the instance ends. */
+  private boolean fail(Throwable cause) {
+    synchronized (machine.poller) {
+      long handle = machine.enter();
+      aborted = Native.machineFailSnapshot(handle, machine.arena.text(cause.toString().replace('\0', ' '))) == Native.OK;
+    }
+    return aborted;
   }
 
   private void call(LongToIntFunction attempt) throws IOException {

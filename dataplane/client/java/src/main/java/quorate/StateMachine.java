@@ -7,7 +7,8 @@ import java.util.OptionalLong;
 
 /**
  * The application's part of a replicated state machine. A {@link Machine} calls one method at a time, and none of them
- * delays the renewal of its lease. They must not wait for a machine's futures. An exception ends the instance.
+ * delays the renewal of its lease. They must not wait for a machine's futures. An exception ends the instance,
+ * except in {@link #save} and {@link #load}.
  */
 public interface StateMachine {
   /** What a command or the timer may use besides the state. It is valid only during that call. */
@@ -21,6 +22,9 @@ public interface StateMachine {
     /** Appends a record to another log, exactly once. */
     void emit(String log, LogRecord record);
 
+    /** Likewise to this partition. Another machine's commands are partition 1 of its log. */
+    void emitTo(String log, int partition, LogRecord record);
+
     /** Sets the machine's one timer to a time as of {@link #timeNanos}. 0 unsets it. */
     void setTimer(long timeNanos);
   }
@@ -32,10 +36,13 @@ public interface StateMachine {
    */
   byte[] apply(byte[] command, Context context);
 
-  /** Writes the whole state. The stream is buffered, and need not be closed. */
+  /** Writes the whole state. The stream is buffered, and need not be closed. An exception brings only a warning. */
   void save(OutputStream out) throws IOException;
 
-  /** Replaces the whole state with what {@link #save} wrote. If the stream fails, another load follows. */
+  /**
+   * Replaces the whole state with what {@link #save} wrote. If the stream fails, another load follows. After any other
+   * exception that load gets the previous snapshot. Without one, the instance ends.
+   */
   void load(InputStream in) throws IOException;
 
   /** Runs in all instances when the timer's time has come, under the rules of {@link #apply}. */
