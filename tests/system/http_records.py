@@ -317,6 +317,12 @@ def group_sequels(site):
     equal(page(), [7, 8], "after another reader's commit")
     log.add(b"10", partition=0)
     equal([page(), page()], [[9, 10], []], "across the earlier end")
+    log.add(b"11", partition=1)
+    log.add(b"12\n13\n14", partition=0)
+    position = log.get(group="g", limit=2).json["next"]
+    site.nodes.quorate("log", "trim", "grouped/0", "--before", "8", "--yes")
+    commit(position)
+    equal((log.get(group="g").status, log.values(group="g", deleted="skip")), (416, ["14"]), "after a commit that a trim has overtaken")
 
 
 def sticky(site):

@@ -212,7 +212,10 @@ static int add_moves(struct ctl_groups_request *request, const struct ctl_groups
 				  : target->kind == CTL_GROUPS_TO_OFFSET ? target->number
 									 : at.next;
 
-		if (offset < at.start || offset > at.end) {
+		/* If a trim has overtaken the reader, its next read shows the gap. */
+		if (target->kind == CTL_GROUPS_TO_POSITION) {
+			offset -= at.skipped;
+		} else if (offset < at.start || offset > at.end) {
 			(void)snprintf(request->problem, sizeof(request->problem),
 				       "log '%s', partition %u has no offset %" PRIu64
 				       ": give one from %" PRIu64 " to %" PRIu64,

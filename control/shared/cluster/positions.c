@@ -62,12 +62,12 @@ int ctl_positions_find(struct quorate_client *client, struct ctl_positions_query
 	(void)snprintf(since, sizeof(since), "%" PRIu64, query.since_ns);
 	partitions = query.partition != UINT64_MAX ? ctl_heap_print("%" PRIu64, query.partition)
 						   : partitions_of(offsets);
-	error = quorate_consumer_open(client, query.log,
-				      QUORATE_LIST("offsets", offsets, "partitions", partitions,
-						   "log_id", log_id, "buffer_bytes", "65536",
-						   has_time ? "since_ns" : "from",
-						   has_time ? since : "end"),
-				      &consumer);
+	error = quorate_consumer_open(
+		client, query.log,
+		QUORATE_LIST("offsets", offsets, "partitions", partitions, "log_id", log_id,
+			     "buffer_bytes", "65536", "deleted", query.text != NULL ? "skip" : "",
+			     has_time ? "since_ns" : "from", has_time ? since : "end"),
+		&consumer);
 	free(partitions);
 	free(offsets);
 	if (error == QUORATE_OK)

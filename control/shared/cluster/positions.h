@@ -20,7 +20,10 @@ struct ctl_positions {
 	struct quorate_position *at; /* by ascending partition; to free */
 };
 
-/** Blocks. Returns an error of quorate_consumer_open or quorate_consumer_ready, with its reason. */
+/**
+ * Blocks. Where the text has a deleted offset, that is `next` minus `skipped`.
+ * Returns an error of quorate_consumer_open or quorate_consumer_ready, with its reason.
+ */
 int ctl_positions_find(struct quorate_client *client, struct ctl_positions_query query,
 		       struct ctl_positions *ret_positions);
 /**
