@@ -187,7 +187,9 @@ QUORATE_API int quorate_machine_reply(struct quorate_machine *machine, const voi
  * hash at the same offset. If a hash is costly, give one only at some offsets, the same everywhere.
  * Once the log has digests, only instances whose digests agree with those save snapshots, and only
  * those that have given one are elected. So always give one at the end of a complete LOAD, too.
- * Errors: CORRUPT: the loaded state has another hash than the saved one. The instance ends.
+ * Errors, if the loaded state has another hash than the saved one: ABORTED: do not use the state
+ *         before the next LOAD, of the previous snapshot; CORRUPT: there is none, so the instance
+ *         ends.
  */
 QUORATE_API int quorate_machine_digest(struct quorate_machine *machine, uint64_t digest);
 

@@ -389,7 +389,7 @@ static bool load(struct program *program)
 	enum qr_error error;
 
 	if (run->unloadable != 0 && program->instance->event.offset >= run->unloadable) {
-		dp_instance_fail_load(program->instance);
+		dp_instance_fail_load(program->instance, DP_LOADING);
 		return true;
 	}
 	while ((error = dp_instance_load(program->instance, &piece)) == QR_OK &&
@@ -1003,6 +1003,11 @@ static void dead_chunks_stay_bounded(void **state)
 			run->unloadable = after.previous.id != 0 ? after.latest.offset : 0;
 			restart(1);
 			settle();
+			for (uint32_t id = 2; id <= INSTANCES; id++)
+				restart(id);
+			settle();
+			attempt_saves(50, false); /* by instances that cannot load the latest */
+			REQUIRE(chunks->record_count - chunks->cutoff <= 6 * SNAPSHOT_CHUNKS_MAX);
 			run->unloadable = 0;
 			restart(2);
 			settle();

@@ -202,8 +202,12 @@ def digests_in_snapshots(nodes):
         check("load must set all that save" in str(error := error_of(lambda: machine.read(lambda _: None, 60))), error)
     with client.machine("hashed", Rehashed(), digests=False) as machine:
       snapshot(machine)
-    with client.machine("hashed", Rehashed()) as machine:
+    with client.machine("hashed", state := Rehashed()) as machine:
       equal(machine.submit("x").result(60), 3, "the count")
+      state.save = lambda stream: stream.write(b"99")
+      snapshot(machine)
+    with client.machine("hashed", state := Rehashed()) as machine:
+      equal((machine.submit("x").result(60), state.loads), (5, 2), "the count and the loads after a wrong snapshot")
 
 
 def misused_states(nodes):

@@ -59,7 +59,8 @@ const leaveLimit = 2 * time.Second // then a successor publishes the rest
 //	OnDeposed()               // it no longer does; not called when the instance ends
 //	OnWarning(err error)      // something fails, and the library keeps trying; the default is log.Print
 //
-// An instance whose digest differs from the elected one's, or from the snapshot's, ends with ErrCorrupt.
+// An instance whose digest differs from the elected one's ends with ErrCorrupt. One that differs from the
+// snapshot's counts as an error of Load.
 // If the machine uses digests, an instance is elected only once it has given one.
 type StateMachine interface {
 	// Apply may depend only on the state, the command and the step. In particular, it must not depend
@@ -345,6 +346,9 @@ func (m *Machine) load(running context.Context) (isIncomplete bool, err error) {
 	}
 	if digest, hasDigest := m.digest(); hasDigest {
 		err = m.call(context.Background(), func() C.int { return C.quorate_machine_digest(m.handle, C.uint64_t(digest)) })
+	}
+	if errors.Is(err, ErrAborted) {
+		return true, nil
 	}
 	return err != nil, err
 }

@@ -432,23 +432,6 @@ int quorate_machine_reply(struct quorate_machine *machine, const void *data, siz
 	return QUORATE_OK;
 }
 
-int quorate_machine_digest(struct quorate_machine *machine, uint64_t digest)
-{
-	bool is_loading = machine->instance->event.kind == QUORATE_EVENT_LOAD;
-	int error = is_loading ? QUORATE_OK : check_applying(machine);
-
-	if (error == QUORATE_OK)
-		dp_instance_digest(machine->instance, digest);
-	return is_loading ? check_alive(machine) : error;
-}
-
-/* ---- snapshots ---- */
-
-struct transfer {
-	struct quorate_machine *machine;
-	struct qr_span bytes;
-};
-
 static int explain_transfer(enum qr_error error)
 {
 	if (error == QR_CONFIG) {
@@ -459,6 +442,28 @@ static int explain_transfer(enum qr_error error)
 		return DP_REFUSE(error, "the snapshot was abandoned: take the next event");
 	return (int)error;
 }
+
+int quorate_machine_digest(struct quorate_machine *machine, uint64_t digest)
+{
+	bool is_loading = machine->instance->event.kind == QUORATE_EVENT_LOAD;
+	int error = is_loading ? QUORATE_OK : check_applying(machine);
+
+	if (error == QUORATE_OK)
+		dp_instance_digest(machine->instance, digest);
+	if (!is_loading)
+		return error;
+	error = check_alive(machine);
+	return error == QUORATE_OK && machine->instance->feed.phase != DP_FEED_LOADING
+		       ? explain_transfer(QR_ABORTED)
+		       : error;
+}
+
+/* ---- snapshots ---- */
+
+struct transfer {
+	struct quorate_machine *machine;
+	struct qr_span bytes;
+};
 
 static int check_saved(void *context)
 {
@@ -500,7 +505,7 @@ int quorate_machine_fail_snapshot(struct quorate_machine *machine, const char *c
 	(void)snprintf(machine->snapshot_failure, sizeof(machine->snapshot_failure), "%s",
 		       cause != NULL ? cause : "");
 	if (is_loading) {
-		dp_instance_fail_load(instance);
+		dp_instance_fail_load(instance, DP_LOADING);
 	} else {
 		dp_instance_end_save(instance, false);
 	}

@@ -36,8 +36,10 @@ static const struct {
 	 "instances"},
 	{DP_CHECKING_LOAD, QR_CORRUPT, "the digest after load differs from that of the state saved",
 	 OFFSET,
-	 "load must set all that save has written, and save must write the whole state; to change "
-	 "the digest function, set digests = no in all instances"},
+	 "load must set all that save has written, and save must write the whole state; only to "
+	 "change the digest function, set digests = no in all instances"},
+	{DP_CHECKING_LOAD, QR_ABORTED, "the digest after load differs from the latest snapshot's",
+	 NOTHING, "the program gets the previous one, and the commands since"},
 	{DP_LOADING, QR_OUT_OF_RANGE, "commands were deleted, and no snapshot holds them", NOTHING,
 	 "request a snapshot from an instance that still runs, or restore the log"},
 	{DP_LOADING, QR_UNSUPPORTED, "a later release has written the snapshot", NOTHING,

@@ -89,14 +89,13 @@ static void tick(struct dp_instance *instance)
 
 /* ---- digests ---- */
 
-/** End the instance if the program has loaded another state than the saver had. */
+/** Give the snapshot up if the program has loaded another state than the saver had. */
 static void check_loaded_state(struct dp_instance *instance, uint64_t digest)
 {
 	const struct dp_state_digest *saved = &instance->feed.head.digest;
-	bool is_aborted = instance->feed.phase != DP_FEED_LOADING;
 
-	if (!is_aborted && saved->is_known && saved->value != digest)
-		dp_instance_end(instance, DP_CHECKING_LOAD, QR_CORRUPT);
+	if (saved->is_known && saved->value != digest)
+		dp_instance_fail_load(instance, DP_CHECKING_LOAD);
 }
 
 void dp_instance_digest(struct dp_instance *instance, uint64_t digest)

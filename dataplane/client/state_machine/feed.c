@@ -244,6 +244,7 @@ static void take_error(struct dp_instance *instance, enum qr_error error)
 	bool is_deleted = error == QR_OUT_OF_RANGE && dp_fetcher_start(feed->fetcher) != 0;
 
 	if (!reads_commands(feed) && error == QR_OUT_OF_RANGE) {
+		feed->missing = feed->snapshot.id;
 		/* The program may still read the piece that it has got. */
 		if (dp_fifo_bytes(&feed->inbox) == 0 || feed->phase != DP_FEED_LOADING)
 			dp_loader_reject(instance);

@@ -146,6 +146,7 @@ struct dp_feed {
 
 	struct dp_snapshot snapshot; /* that it loads */
 	uint64_t unreadable[2];	     /* ids of snapshots */
+	uint64_t missing;	     /* the id of the latest one whose chunks were not there */
 	bool has_fallback;	     /* the previous snapshot could replace that one */
 	bool is_partly_loaded;	     /* a load has begun to replace the state, and not finished */
 	bool awaits_bytes;	     /* the latest dp_instance_load has returned QR_AGAIN */
@@ -339,8 +340,11 @@ void dp_instance_digest(struct dp_instance *instance, uint64_t digest);
 QR_MUST_USE enum qr_error dp_instance_save(struct dp_instance *instance, struct qr_span *bytes);
 void dp_instance_end_save(struct dp_instance *instance, bool is_complete);
 QR_MUST_USE enum qr_error dp_instance_load(struct dp_instance *instance, struct qr_span *ret_bytes);
-/** During LOAD: give the snapshot up. Ends the instance unless an earlier one can follow. */
-void dp_instance_fail_load(struct dp_instance *instance);
+/**
+ * During LOAD: give the snapshot up. Ends the instance unless an earlier one can follow.
+ * @param activity  DP_LOADING: the program has failed; DP_CHECKING_LOAD: its digest differs.
+ */
+void dp_instance_fail_load(struct dp_instance *instance, enum dp_activity activity);
 void dp_instance_request_snapshot(struct dp_instance *instance);
 
 #endif

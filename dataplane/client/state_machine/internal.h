@@ -101,10 +101,8 @@ void dp_feed_hear_leader(struct dp_instance *instance, qr_node leader);
 /* loader.c */
 /** A turn in the phases OPENING and CHOOSING. */
 void dp_loader_search(struct dp_instance *instance);
-/** The snapshot that is being read is trimmed, or a recovery has taken it back. */
+/** The snapshot that is being read is trimmed, taken back by a recovery, or of no use. */
 void dp_loader_reject(struct dp_instance *instance);
-/** False for none, and for a snapshot that this instance has failed to read or load. */
-bool dp_loader_can_read(const struct dp_feed *feed, const struct dp_snapshot *snapshot);
 /** Take up to `max_bytes` of the snapshot, borrowed until the next call. Errors: QR_AGAIN. */
 QR_MUST_USE enum qr_error dp_loader_take(struct dp_feed *feed, size_t max_bytes,
 					 struct qr_span *ret_bytes);

@@ -61,7 +61,7 @@ static enum qr_error open_log(struct dp_feed *feed)
 	return QR_AGAIN;
 }
 
-bool dp_loader_can_read(const struct dp_feed *feed, const struct dp_snapshot *snapshot)
+static bool is_readable(const struct dp_feed *feed, const struct dp_snapshot *snapshot)
 {
 	return snapshot->id != 0 && snapshot->id != feed->unreadable[0] &&
 	       snapshot->id != feed->unreadable[1];
@@ -71,17 +71,17 @@ static void choose(struct dp_instance *instance, const struct dp_catalog *catalo
 {
 	struct dp_feed *feed = &instance->feed;
 	const struct dp_snapshot *snapshot =
-		dp_loader_can_read(feed, &catalog->latest) ? &catalog->latest : &catalog->previous;
+		is_readable(feed, &catalog->latest) ? &catalog->latest : &catalog->previous;
 
-	if (dp_loader_can_read(feed, snapshot) && snapshot->offset > start &&
+	if (is_readable(feed, snapshot) && snapshot->offset > start &&
 	    (snapshot->offset > instance->applied || feed->is_partly_loaded)) {
 		/* A later snapshot may hold pending commands, but not their results. */
 		if (snapshot->offset > feed->snapshot.offset)
 			dp_instance_fail_pending(instance, DP_LOADING, QR_IN_DOUBT);
 		dp_saver_stop(instance);
 		feed->snapshot = *snapshot;
-		feed->has_fallback = snapshot == &catalog->latest &&
-				     dp_loader_can_read(feed, &catalog->previous);
+		feed->has_fallback =
+			snapshot == &catalog->latest && is_readable(feed, &catalog->previous);
 		if (++feed->load_count >= LOADS_TO_WARN)
 			dp_instance_warn(instance, DP_LOADING, QR_STALE);
 		dp_feed_enter(instance, DP_FEED_PROBING);
@@ -226,16 +226,16 @@ enum qr_error dp_instance_load(struct dp_instance *instance, struct qr_span *ret
 	return instance->feed.awaits_bytes ? QR_AGAIN : QR_OK;
 }
 
-void dp_instance_fail_load(struct dp_instance *instance)
+void dp_instance_fail_load(struct dp_instance *instance, enum dp_activity activity)
 {
 	QR_ASSERT(instance->event.kind == QUORATE_EVENT_LOAD);
 	if (instance->feed.phase != DP_FEED_LOADING)
 		return; /* The library has given that snapshot up first. */
 	if (!instance->feed.has_fallback) {
-		dp_instance_end(instance, DP_LOADING, QR_CORRUPT);
+		dp_instance_end(instance, activity, QR_CORRUPT);
 		return;
 	}
-	dp_instance_warn(instance, DP_LOADING, QR_ABORTED);
+	dp_instance_warn(instance, activity, QR_ABORTED);
 	dp_loader_reject(instance);
 }
 

@@ -26,7 +26,7 @@ enum dp_saver_job dp_sweeper_choose(struct dp_instance *instance)
 		return DP_JOB_SAVE;
 	if (listed_count == 0)
 		return DP_JOB_CLEAR;
-	return dp_loader_can_read(&instance->feed, first) ? DP_JOB_MOVE : DP_JOB_SAVE;
+	return first->id != instance->feed.missing ? DP_JOB_MOVE : DP_JOB_SAVE;
 }
 
 void dp_sweeper_begin(struct dp_instance *instance)

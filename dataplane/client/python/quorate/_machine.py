@@ -345,7 +345,8 @@ class Machine(Resource, Generic[S]):
     if saves:
       self._call("end_save", not snapshot.has_failed)
     elif not snapshot.has_failed:
-      self._give_digest()
+      with contextlib.suppress(Aborted):  # Another LOAD follows.
+        self._give_digest()
 
   def _fail_snapshot(self, error: Exception) -> bool:
     """Returns False if the instance ends."""

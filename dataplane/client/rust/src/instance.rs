@@ -39,7 +39,8 @@ pub trait StateMachine: Send + 'static {
     fn on_timer(&mut self, _context: &mut Context<'_>) {}
 
     /// A hash of the state, asked after each command, timer and load. The instance ends with
-    /// [`ErrorKind::Corrupt`] if the elected one or the snapshot has another hash at the same offset.
+    /// [`ErrorKind::Corrupt`] if the elected one has another hash at the same offset. If the
+    /// snapshot has another one, the load has failed.
     /// If the machine uses digests, an instance is elected only once it has given one.
     fn digest(&self) -> Option<u64> {
         None
@@ -211,11 +212,12 @@ impl<S: StateMachine> Instance<S> {
         let mut input = Snapshot::new(self);
         let result = catch(None, || Ok(state.load(&mut input)));
         let is_whole = input.conclude("load", result)?;
-        if let Some(digest) = is_whole.then(|| state.digest()).flatten() {
-            // SAFETY: Locked.
-            self.handle.with(|raw, _| check(unsafe { sys::quorate_machine_digest(raw, digest) }))?;
+        let Some(digest) = is_whole.then(|| state.digest()).flatten() else { return Ok(is_whole) };
+        // SAFETY: Locked.
+        match self.handle.with(|raw, _| check(unsafe { sys::quorate_machine_digest(raw, digest) })) {
+            Err(error) if error.kind() == ErrorKind::Aborted => Ok(false),
+            result => result.map(|()| true),
         }
-        Ok(is_whole)
     }
 }
 

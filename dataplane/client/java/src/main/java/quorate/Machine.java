@@ -273,12 +273,7 @@ public final class Machine<S extends StateMachine> extends Handle {
       }
       case Native.EVENT_SYNCED -> noteSynced(error);
       case Native.EVENT_SAVE -> new Snapshots(this).save(state);
-      case Native.EVENT_LOAD -> {
-        whole = new Snapshots(this).load(state);
-        if (whole) {
-          giveDigest();
-        }
-      }
+      case Native.EVENT_LOAD -> whole = new Snapshots(this).load(state) && giveDigest();
       case Native.EVENT_ELECTED -> state.onElected(event.getLong(Native.Event.EPOCH));
       case Native.EVENT_DEPOSED -> state.onDeposed();
       case Native.EVENT_WARNING -> state.onWarning(error);
@@ -299,11 +294,18 @@ public final class Machine<S extends StateMachine> extends Handle {
     }
   }
 
-  private void giveDigest() {
+  /** Returns false if the digest shows that a load has failed, and another one follows. */
+  private boolean giveDigest() {
     OptionalLong digest = state.digest();
-    if (digest.isPresent()) {
-      call(machine -> Native.machineDigest(machine, digest.getAsLong()));
+    try {
+      digest.ifPresent(value -> call(machine -> Native.machineDigest(machine, value)));
+    } catch (QuorateException e) {
+      if (e.code() != ErrorCode.ABORTED) {
+        throw e;
+      }
+      return false;
     }
+    return true;
   }
 
   private void answer(byte[] result, QuorateException error) {

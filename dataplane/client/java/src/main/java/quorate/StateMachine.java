@@ -50,8 +50,8 @@ public interface StateMachine {
 
   /**
    * {@return a hash of the state, or none} It is asked for after each command, timer and load. An instance ends if its
-   * hash differs from the elected instance's or the snapshot's. If the machine uses digests, an instance is elected
-   * only once it has given one.
+   * hash differs from the elected instance's, and a load fails if it differs from the snapshot's. If the machine uses
+   * digests, an instance is elected only once it has given one.
    */
   default OptionalLong digest() {
     return OptionalLong.empty();
