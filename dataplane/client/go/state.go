@@ -104,8 +104,8 @@ func checkMethods(state StateMachine) error {
 		{has(all.MethodByName("OnWarning")), reflect.TypeFor[withWarnings](), "OnWarning(error)"},
 	} {
 		if method.exists && !own.Implements(method.wanted) {
-			return invalid(fmt.Sprintf("the state of type %v needs exactly %s: change or rename that method, or pass a pointer",
-				own, method.signature))
+			return invalid("the state of type %v needs exactly %s: change or rename that method, or pass a pointer",
+				own, method.signature)
 		}
 	}
 	return nil

@@ -98,7 +98,7 @@ pub(crate) struct Instance<S> {
 
 impl<S: StateMachine> Instance<S> {
     pub fn run(self, state: S) {
-        let Err(cause) = catch(None, || self.serve(state));
+        let Err(cause) = catch(None, || self.serve(state)).flatten();
         let mut waiting = lock(&self.waiting);
         let (commands, reads) = (mem::take(&mut waiting.commands), mem::take(&mut waiting.reads));
         waiting.end = Some(cause.clone());
@@ -121,7 +121,7 @@ impl<S: StateMachine> Instance<S> {
             let error = (event.error != sys::QUORATE_OK).then(|| Error::from_code(event.error, &data));
             match event.kind {
                 sys::QUORATE_EVENT_APPLY | sys::QUORATE_EVENT_TIMER => {
-                    catch(Some(event.offset), || Ok(self.apply(&mut state, &event, &data)))?;
+                    catch(Some(event.offset), || self.apply(&mut state, &event, &data))?;
                 }
                 sys::QUORATE_EVENT_DUPLICATE => self.answer(error.map_or_else(|| Ok(data.clone()), Err)),
                 sys::QUORATE_EVENT_FAILED => self.answer(Err(Error::from_code(event.error, &data).in_doubt(true))),
@@ -200,7 +200,7 @@ impl<S: StateMachine> Instance<S> {
 
     fn save(&self, state: &S) -> Result<()> {
         let mut output = BufWriter::with_capacity(1 << 16, Snapshot::new(self));
-        let result = catch(None, || Ok(state.save(&mut output).and_then(|()| output.flush())));
+        let result = catch(None, || state.save(&mut output).and_then(|()| output.flush()));
         let (snapshot, _unwritten) = output.into_parts();
         let is_complete = snapshot.conclude("save", result);
         // SAFETY: Locked.
@@ -210,7 +210,7 @@ impl<S: StateMachine> Instance<S> {
 
     fn load(&self, state: &mut S) -> Result<bool> {
         let mut input = Snapshot::new(self);
-        let result = catch(None, || Ok(state.load(&mut input)));
+        let result = catch(None, || state.load(&mut input));
         let is_whole = input.conclude("load", result)?;
         let Some(digest) = is_whole.then(|| state.digest()).flatten() else { return Ok(is_whole) };
         // SAFETY: Locked.
@@ -226,11 +226,11 @@ fn application(what: &str) -> Error {
 }
 
 /// Turns a panic into an error, which names the offset of a command.
-fn catch<R>(offset: Option<u64>, work: impl FnOnce() -> Result<R>) -> Result<R> {
-    panic::catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|payload| {
+fn catch<R>(offset: Option<u64>, work: impl FnOnce() -> R) -> Result<R> {
+    panic::catch_unwind(AssertUnwindSafe(work)).map_err(|payload| {
         let text = payload.downcast_ref::<String>().map(String::as_str).or(payload.downcast_ref().copied());
         let place = offset.map(|offset| format!(" (at offset {offset})")).unwrap_or_default();
-        Err(application(&format!("panicked: {}{place}", text.unwrap_or("no message"))))
+        application(&format!("panicked: {}{place}", text.unwrap_or("no message")))
     })
 }
 

@@ -344,7 +344,8 @@ public final class Machine<S extends StateMachine> extends Handle {
         fail(ended, cause, false);
         int kind = event.getInt(Native.Event.KIND);
         String place = kind == Native.EVENT_APPLY || kind == Native.EVENT_TIMER ? " at offset " + context.offset() : "";
-        Poller.POOL.execute(() -> Poller.LOG.log(System.Logger.Level.ERROR, "a state machine has ended" + place, cause));
+        String message = "a state machine has ended" + place;
+        Poller.POOL.execute(() -> Poller.LOG.log(System.Logger.Level.ERROR, message, cause));
       }
     }
   }

@@ -58,7 +58,8 @@ final class Snapshots {
   private boolean fail(Throwable cause) {
     synchronized (machine.poller) {
       long handle = machine.enter();
-      aborted = Native.machineFailSnapshot(handle, machine.arena.text(cause.toString().replace('\0', ' '))) == Native.OK;
+      long text = machine.arena.text(cause.toString().replace('\0', ' '));
+      aborted = Native.machineFailSnapshot(handle, text) == Native.OK;
     }
     return aborted;
   }
