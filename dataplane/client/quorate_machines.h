@@ -224,8 +224,8 @@ QUORATE_API int quorate_machine_load(struct quorate_machine *machine, int timeou
 				     const void **ret_data, size_t *ret_size_bytes);
 /**
  * After SAVE or LOAD: the program has failed. A WARNING then quotes `cause`, which may be NULL. A
- * failed save is tried again after a pause. After a failed load, do not use the state before the
- * next LOAD, which brings the previous snapshot. Does not block.
+ * failed save is tried again after a pause, if one is due or requested anew. After a failed load,
+ * do not use the state before the next LOAD, which brings the previous snapshot. Does not block.
  * Errors: CONFIG: no snapshot is under way; CORRUPT: none is left to load, so the instance ends.
  */
 QUORATE_API int quorate_machine_fail_snapshot(struct quorate_machine *machine, const char *cause);

@@ -147,7 +147,7 @@ struct dp_feed {
 	struct dp_snapshot snapshot; /* that it loads */
 	uint64_t unreadable[2];	     /* ids of snapshots */
 	uint64_t missing;	     /* the id of the latest one whose chunks were not there */
-	bool has_fallback;	     /* the previous snapshot could replace that one */
+	bool has_fallback;	     /* a previous snapshot could replace `snapshot` */
 	bool is_partly_loaded;	     /* a load has begun to replace the state, and not finished */
 	bool awaits_bytes;	     /* the latest dp_instance_load has returned QR_AGAIN */
 	qr_node confirmed_leader;    /* it answered a TAIL after no snapshot was loadable */

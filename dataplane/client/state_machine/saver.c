@@ -447,6 +447,8 @@ static void trim(struct dp_instance *instance)
 	qr_offset before = (trims_commands ? first_needed_command : first_needed_chunk)(catalog);
 	enum qr_error error;
 
+	QR_ASSERT(catalog->latest.id == saver->snapshot.id ||
+		  (saver->job == DP_JOB_MOVE && catalog->previous.id == saver->snapshot.id));
 	QR_ASSERT(before <= (trims_commands ? catalog->latest.offset - 1 : catalog->latest.first));
 	error = dp_inquiry_trim(&saver->inquiry, trims_commands ? DP_COMMANDS : DP_SNAPSHOTS,
 				before);
