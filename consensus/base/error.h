@@ -56,7 +56,8 @@ enum qr_error_class {
 	X(CONFLICT, CONFIG, "the partition does not end at the expected offset")                   \
 	X(FENCED, CONFIG, "another writer has taken the partition's fence")                        \
 	X(ABORTED, RETRY, "the transaction was aborted")                                           \
-	X(IN_DOUBT, RETRY, "the outcome of the transaction is not known")
+	X(IN_DOUBT, RETRY, "the outcome of the transaction is not known")                          \
+	X(REFUSED, CONFIG, "the state machine has refused the command")
 
 enum qr_error {
 #define QR_ERROR_ENUM(name, class, text) QR_##name,

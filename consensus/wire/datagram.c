@@ -163,7 +163,8 @@ static bool is_known(uint8_t type)
 	       (type >= WIRE_DESCRIBE && type <= WIRE_MEMBERS_REPLY) || type == WIRE_WAIT ||
 	       type == WIRE_NEWS || type == WIRE_PING || type == WIRE_RECEIPT ||
 	       (type >= WIRE_CURSOR && type <= WIRE_UNDECIDED_REPLY) || type == WIRE_PROBE ||
-	       type == WIRE_PATH || type == WIRE_PATH_REPLY;
+	       type == WIRE_PATH || type == WIRE_PATH_REPLY ||
+	       (type >= WIRE_CHECK_IN && type <= WIRE_LETTER);
 }
 
 enum qr_error wire_next(struct qr_reader *messages, struct wire_message *ret_message)

@@ -129,3 +129,33 @@ struct wire_grant wire_grant_of(const struct qr_cursor *cursor)
 	grant.winner = read_campaign(&reader);
 	return wire_message_is_whole(&reader) ? grant : (struct wire_grant){0};
 }
+
+struct qr_note wire_output_counts_note(struct wire_output_counts counts)
+{
+	struct qr_note note = {0};
+	struct qr_writer writer = qr_writer_over(note.bytes, sizeof(note.bytes));
+
+	if (counts.from != 0 || counts.until != 0) {
+		qr_write_u64(&writer, counts.from);
+		qr_write_u64(&writer, counts.until);
+	}
+	note.size_bytes = (uint8_t)qr_writer_size(&writer);
+	return note;
+}
+
+struct wire_output_counts wire_output_counts_of(const char *name, const struct qr_note *note)
+{
+	struct qr_reader reader = qr_reader_over(note->bytes, note->size_bytes);
+	struct wire_output_counts counts = {.from = qr_read_u64(&reader)};
+
+	counts.until = qr_read_u64(&reader);
+	return wire_message_is_whole(&reader) && strcmp(name, WIRE_OUTPUTS_GROUP) == 0
+		       ? counts
+		       : (struct wire_output_counts){0};
+}
+
+struct wire_output_position wire_output_position_of(const char *name, qr_offset offset,
+						    const struct qr_note *note)
+{
+	return (struct wire_output_position){offset, wire_output_counts_of(name, note).until};
+}

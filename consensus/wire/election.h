@@ -51,6 +51,33 @@ struct wire_grant {
 	qr_index epoch;		     /* the index of the fence, without the base */
 };
 
+/**
+ * The note of WIRE_OUTPUTS_GROUP, and of a claim to it. It counts the published outputs of the
+ * record at the offset, before the transaction and after it. An empty note counts none.
+ */
+struct wire_output_counts {
+	uint64_t from;
+	uint64_t until;
+};
+
+/** A cursor's offset with its count. */
+struct wire_output_position {
+	qr_offset offset;
+	uint64_t count;
+};
+
+static inline bool wire_output_is_before(struct wire_output_position one,
+					 struct wire_output_position other)
+{
+	return one.offset < other.offset || (one.offset == other.offset && one.count < other.count);
+}
+
+/** The position that a cursor of this name has with that offset and note. */
+struct wire_output_position wire_output_position_of(const char *name, qr_offset offset,
+						    const struct qr_note *note);
+struct qr_note wire_output_counts_note(struct wire_output_counts counts);
+struct wire_output_counts wire_output_counts_of(const char *name, const struct qr_note *note);
+
 static inline bool wire_is_election_cursor(const char *name)
 {
 	return strcmp(name, WIRE_ELECTION_CURSOR) == 0;

@@ -8,10 +8,14 @@ struct qr_span wire_label_encode(const struct wire_label *label,
 
 	qr_write_u8(&writer, (uint8_t)label->kind);
 	qr_write_u64(&writer, label->author);
-	if (label->kind == WIRE_LABEL_SENT) {
+	if (wire_label_has_sender(label)) {
 		qr_write_u64(&writer, label->sender.words[0]);
 		qr_write_u64(&writer, label->sender.words[1]);
 		qr_write_u64(&writer, label->sequence);
+	}
+	if (wire_label_is_call(label)) {
+		qr_write_u32(&writer, label->ticket);
+		qr_write_u32(&writer, label->answerer);
 	}
 	return (struct qr_span){ret_bytes, qr_writer_size(&writer)};
 }
@@ -29,29 +33,37 @@ enum qr_error wire_label_decode(const struct wire_record *record, struct wire_la
 		reader = qr_reader_over(header.value.data, header.value.size_bytes);
 		label.kind = (enum wire_label_kind)qr_read_u8(&reader);
 		label.author = qr_read_u64(&reader);
-		if (label.kind == WIRE_LABEL_SENT) {
+		if (wire_label_has_sender(&label)) {
 			label.sender.words[0] = qr_read_u64(&reader);
 			label.sender.words[1] = qr_read_u64(&reader);
 			label.sequence = qr_read_u64(&reader);
 		}
+		if (wire_label_is_call(&label)) {
+			label.ticket = qr_read_u32(&reader);
+			label.answerer = qr_read_u32(&reader);
+		}
 		if (reader.failed || qr_reader_left(&reader) != 0 ||
-		    label.kind < WIRE_LABEL_COMMAND || label.kind > WIRE_LABEL_CONTROL)
+		    label.kind < WIRE_LABEL_COMMAND || label.kind > WIRE_LABEL_SENT_CALL)
 			return QR_MALFORMED;
 	}
 	*ret_label = label;
 	return QR_OK;
 }
 
-bool wire_machine_accepts(const struct wire_record *record)
+static bool fits_kind(struct qr_span value, enum wire_label_kind kind)
 {
-	const struct qr_span value = record->value;
-	struct wire_label label;
-
-	if (value.size_bytes > WIRE_COMMAND_MAX_BYTES || wire_label_decode(record, &label) != QR_OK)
-		return false;
-	if (label.kind == WIRE_LABEL_CONTROL)
+	if (kind == WIRE_LABEL_CONTROL)
 		return wire_machine_op_is_known(value);
-	if (label.kind == WIRE_LABEL_TICK)
+	if (kind == WIRE_LABEL_TICK)
 		return value.size_bytes == 0;
-	return label.kind != WIRE_LABEL_DIGESTS || value.size_bytes % WIRE_DIGEST_PAIR_BYTES == 0;
+	return kind != WIRE_LABEL_DIGESTS || value.size_bytes % WIRE_DIGEST_PAIR_BYTES == 0;
+}
+
+enum qr_error wire_machine_check(const struct wire_record *record, struct wire_label *ret_label)
+{
+	return record->value.size_bytes <= WIRE_COMMAND_MAX_BYTES &&
+			       wire_label_decode(record, ret_label) == QR_OK &&
+			       fits_kind(record->value, ret_label->kind)
+		       ? QR_OK
+		       : QR_CONFIG;
 }

@@ -14,6 +14,7 @@ qr_wire_sources = files(
   'layout.c',
   'level.c',
   'loan.c',
+  'mailbox.c',
   'members.c',
   'network.c',
   'peer.c',

@@ -23,9 +23,10 @@ struct wire_replica_row {
 	bool knows_members;	/* MEMBERS would answer with QR_OK */
 	bool has_consumers;	/* a consumer group has a cursor or a member here */
 	qr_index members_index; /* of the entry with the configuration */
-	/* These two mean nothing in a row from release 0.5.0. */
+	/* These three mean nothing in a row from release 0.5.0. */
 	uint64_t revision;     /* of the log's settings */
 	uint32_t settings_sum; /* qr_settings_sum of those that commands have set */
+	uint8_t machine; /* enum wire_machine_health, from the leader of a machine's commands */
 };
 
 /** How a node's latest test write has fared. */

@@ -152,6 +152,7 @@ bool wire_put_replica_row(struct wire_rows *rows, const struct wire_replica_row 
 	wire_put_health_row(&writer, &row->health);
 	qr_write_u64(&writer, row->revision);
 	qr_write_u32(&writer, row->settings_sum);
+	qr_write_u8(&writer, row->machine);
 	return wire_rows_put(rows, &writer);
 }
 
@@ -166,6 +167,7 @@ bool wire_next_replica_row(struct wire_rows *rows, struct wire_replica_row *ret_
 	wire_get_health_row(&reader, &ret_row->health);
 	ret_row->revision = qr_read_u64(&reader);
 	ret_row->settings_sum = qr_read_u32(&reader);
+	ret_row->machine = qr_read_u8(&reader);
 	return !reader.failed;
 }
 

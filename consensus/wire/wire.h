@@ -100,6 +100,9 @@ enum wire_type {
 	WIRE_PATH = 48,
 	WIRE_PATH_REPLY = 49,
 	/* 55 is WIRE_CAMPAIGN, which completes a TAIL */
+	WIRE_CHECK_IN = 58,
+	WIRE_CHECK_IN_REPLY = 59,
+	WIRE_LETTER = 60, /* in both directions */
 };
 
 /**

@@ -121,3 +121,19 @@ void ctl_read_command(void *field, char *text, struct argp_state *state)
 	*(char ***)field = state->argv + state->next - 1;
 	state->next = state->argc;
 }
+
+void ctl_read_whole_log(void *field, char *text, struct argp_state *state)
+{
+	struct ctl_log_name *name = field;
+
+	ctl_read_log(name, text, state);
+	if (name->partition != CTL_PARTITION_UNSET) {
+		ctl_usage_refuse(state, "this command covers all partitions: give '%s' alone",
+				 name->log);
+	}
+}
+
+const struct ctl_usage_item ctl_takes_whole_log[] = {{NULL, 0, "LOG",
+						      "which log? 'quorate log list' names them",
+						      CTL_AT(log), ctl_read_whole_log},
+						     {0}};

@@ -60,6 +60,7 @@ struct ctl_arguments {
 /* ---- what several commands take ---- */
 
 extern const struct ctl_usage_item ctl_takes_log[];
+extern const struct ctl_usage_item ctl_takes_whole_log[]; /* without a partition */
 extern const struct ctl_usage_item ctl_takes_any_log[];	  /* it may be missing */
 extern const struct ctl_usage_item ctl_takes_partition[]; /* the log's, as an option */
 extern const struct ctl_usage_item ctl_takes_node[];
@@ -71,6 +72,7 @@ extern const struct ctl_usage_item ctl_takes_run_dir[];
 
 /** Reads LOG or LOG/PARTITION. The partition may have been given by an option. */
 ctl_usage_reader ctl_read_log;
+ctl_usage_reader ctl_read_whole_log;
 /** Reads a time such as "yesterday" into nanoseconds since 1970, at least 1: 0 stands for none. */
 ctl_usage_reader ctl_read_moment;
 /** Reads the words after "--". */

@@ -31,6 +31,16 @@ COMMAND(USE, "transaction", "list", transaction_list,
 COMMAND(USE, "transaction", "describe", transaction_describe,
 	"one transaction: its state, and its parts")
 COMMAND(USE, "transaction", "resolve", transaction_resolve, "decide one now, or learn its outcome")
+COMMAND(USE, "machine", "create", machine_create, "create the log of a state machine")
+COMMAND(USE, "machine", "describe", machine_describe, "its version, snapshots, instances and lag")
+COMMAND(USE, "machine", "submit", machine_submit, "submit a command, and print its result")
+COMMAND(USE, "machine", "query", machine_query, "read from its state")
+COMMAND(USE, "machine", "skip", machine_skip, "skip the command at which it is halted")
+COMMAND(USE, "machine", "switch", machine_switch, "switch to a new version of its code")
+COMMAND(USE, "machine", "keep", machine_keep, "keep its commands for an audit")
+COMMAND(USE, "machine", "save", machine_save, "take a snapshot")
+COMMAND(USE, "machine", "export", machine_export, "print its latest snapshot")
+COMMAND(USE, "machine", "reject", machine_reject, "discard that snapshot")
 COMMAND(USE, "elect", NULL, elect, "run a command on one machine at a time")
 
 COMMAND(USE, "service", "register", service_register,

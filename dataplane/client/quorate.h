@@ -96,7 +96,8 @@ enum quorate_error {
 	QUORATE_CONFLICT = 29,	    /* the partition does not end at the expected offset */
 	QUORATE_FENCED = 30,	    /* another writer has taken the partition's fence */
 	QUORATE_ABORTED = 31,	    /* the nodes have aborted the transaction */
-	QUORATE_IN_DOUBT = 32	    /* the transaction may or may not be committed */
+	QUORATE_IN_DOUBT = 32,	    /* the transaction may or may not be committed */
+	QUORATE_REFUSED = 33	    /* a state machine's program has refused a command or a query */
 };
 
 /** A short, constant description of any value. Any thread. */

@@ -10,11 +10,14 @@
  *	while ((error = quorate_machine_next(machine, -1, &event)) == QUORATE_OK)
  *		switch (event->kind) { ... }
  *
+ * A *caller* has no state. It opens the machine with the setting `caller`, submits commands and
+ * queries, and takes their results as events.
+ *
  * The log needs three partitions: 0 for the election, 1 for the commands, and 2 for the snapshots.
  * The instances trim it, and retention does not apply.
  *
- * The state may change only during APPLY, TIMER and LOAD. In the first two, it may depend only on
- * the state before, and on the event's `data`, `offset` and `time_ns`.
+ * The state may change only during LOAD and the *steps*: APPLY, TIMER and SWITCH. A step may depend
+ * only on the state before, and on the event's `data`, `offset`, `time_ns` and `version`.
  *
  * Leases, outputs and snapshots advance in every call that polls, even while no events are taken.
  */
@@ -30,14 +33,21 @@ extern "C" {
 #define QUORATE_MACHINE_PARTITIONS 3
 #define QUORATE_COMMAND_BYTES_MAX ((1u << 20) - 64) /* the log's limit applies too */
 #define QUORATE_REPLY_BYTES_MAX (64u << 10)
-#define QUORATE_OUTPUT_BYTES_MAX (4u << 20) /* of one command and the timer before it */
+#define QUORATE_QUERY_BYTES_MAX 1024u
+#define QUORATE_OUTPUT_BYTES_MAX (4u << 20) /* of one output, and of one transaction of them */
 
 struct quorate_machine;
 
 /**
+ *   caller          "yes": this is a caller, which takes no other setting. It may only submit,
+ *                   query, take events, leave and close
  *   name, lease_ms  as in quorate_election_open
- *   candidate       "no": this instance is never elected. It saves only on request, or if digests
- *                   confirm its state
+ *   candidate       "no": this instance is never elected, and answers no caller. It saves only on
+ *                   request, or if digests confirm its state
+ *   versions        of the program's code that it can apply, such as "2" or "1-2"; "0". The
+ *                   instance ends with UNSUPPORTED rather than take a step of another version
+ *   keep_initial    "yes": while no command is trimmed, the first event is a SAVE of the initial
+ *                   state, into memory. Without it, undoing a failed step needs a snapshot
  *   digests         "no": this instance ignores all digests, and its snapshots turn them off
  *   snapshot_bytes  an instance saves after so many bytes of commands, each counted with 64 more,
  *                   but not before they outweigh the last snapshot; 16777216. The elected instance
@@ -80,12 +90,14 @@ struct quorate_command {
 
 /**
  * Copy a command, waiting for room if need be. The next call that polls sends it. Exactly one later
- * event has its ticket: APPLY, DUPLICATE or FAILED. Those events come in the order of the tickets.
- * Waiting for room needs no event to be taken.
+ * event has its ticket: APPLY, DUPLICATE or FAILED; for a caller, RESULT or FAILED. Those events
+ * come in the order of the tickets. An instance's wait for room needs no event to be taken. A
+ * caller's does, and it also waits for an instance that can apply commands.
  *
  * @param ret_ticket  counts this instance's commands, from 1; NULL is fine.
  * Errors, after which the command is not taken: AGAIN, INTERRUPTED, TOO_LARGE, CONFIG, NO_QUORUM,
- *         TIMED_OUT; the error that has ended the instance.
+ *         TIMED_OUT; the error that has ended the instance. A caller also gets DENIED, UNSUPPORTED,
+ *         and BUSY if the machine is halted. No such error ends it.
  */
 QUORATE_API int quorate_machine_submit(struct quorate_machine *machine,
 				       const struct quorate_command *command, int timeout_ms,
@@ -99,6 +111,16 @@ QUORATE_API int quorate_machine_submit(struct quorate_machine *machine,
  */
 QUORATE_API uint64_t quorate_machine_sync(struct quorate_machine *machine);
 
+/**
+ * For a caller: let an instance answer a QUERY, from a state as after quorate_machine_sync. This
+ * writes nothing. The event ANSWER has the ticket. Queries and commands may overtake each other.
+ *
+ * @param ret_ticket  counts the queries, from 1; NULL is fine.
+ * Errors: as quorate_machine_submit; TOO_LARGE: see QUORATE_QUERY_BYTES_MAX.
+ */
+QUORATE_API int quorate_machine_query(struct quorate_machine *machine, const void *data,
+				      size_t size_bytes, int timeout_ms, uint64_t *ret_ticket);
+
 /* ---- events ---- */
 
 /** Ignore a kind that is not listed here. */
@@ -111,10 +133,11 @@ enum quorate_event_kind {
 	/* The time of quorate_machine_set_timer has come. The timer is now unset. */
 	QUORATE_EVENT_TIMER = 2,
 	/*
-	 * The command of `ticket` does not apply, because of its sender and sequence. With `error`
-	 * OK it has applied before, and `data` is that reply. With STALE the reply is forgotten, or
-	 * the sender has used a higher sequence. With CONFLICT another command has applied with
-	 * this sequence. With BUSY the machine has no room for another sender: retry later.
+	 * The command of `ticket` does not apply. With `error` OK or REFUSED its sender has sent it
+	 * before, and `data` is that reply. With STALE the reply is forgotten, or the sender has
+	 * used a higher sequence. With CONFLICT another command has applied with this sequence.
+	 * With BUSY the machine has no room for another sender: retry later. With ABORTED the
+	 * command has failed, and all instances skip it.
 	 */
 	QUORATE_EVENT_DUPLICATE = 3,
 	/* The command of `ticket` gets no result here, because of `error`. It may still apply. */
@@ -129,10 +152,24 @@ enum quorate_event_kind {
 	QUORATE_EVENT_ELECTED = 8,
 	QUORATE_EVENT_DEPOSED = 9,
 	/* Something fails with `error`, and the library keeps trying. Log the text in `data`. */
-	QUORATE_EVENT_WARNING = 10
+	QUORATE_EVENT_WARNING = 10,
+	/*
+	 * For a caller: `data` is the result of the command of `ticket`. It has the errors of
+	 * DUPLICATE. TOO_LARGE or UNSUPPORTED: it has applied, with too large a reply or none.
+	 */
+	QUORATE_EVENT_RESULT = 11,
+	/* For a caller: `data` is the result of the query of `ticket`. */
+	QUORATE_EVENT_ANSWER = 12,
+	/* Reply to a caller's query in `data`, and leave the state unchanged. */
+	QUORATE_EVENT_QUERY = 13,
+	/* Migrate the state to `version`, which all later steps have. */
+	QUORATE_EVENT_SWITCH = 14
 };
 
-/** With an `error`, `data` is a text that names the cause, and has a NUL after `size_bytes`. */
+/**
+ * With an `error`, `data` is a text that names the cause, and has a NUL after `size_bytes`. With
+ * REFUSED, it is the program's reason alone.
+ */
 struct quorate_event {
 	size_t size;
 	int32_t kind;
@@ -140,10 +177,11 @@ struct quorate_event {
 	const void *data;
 	size_t size_bytes;
 	uint64_t ticket;
-	uint64_t offset;  /* APPLY, TIMER: of the record; SAVE, LOAD: of the next command */
-	uint64_t time_ns; /* APPLY, TIMER: the cluster's, since 1970; it never falls */
+	uint64_t offset;  /* a step's record; SAVE, LOAD, QUERY: of the next command */
+	uint64_t time_ns; /* of a step: the cluster's, since 1970; it never falls */
 	uint64_t epoch;	  /* ELECTED: the fencing token */
-	bool wants_reply; /* APPLY: the command has a sender, so call quorate_machine_reply */
+	bool wants_reply; /* call quorate_machine_reply, for a sender or a caller */
+	uint32_t version; /* of the program's code, for a step, SAVE, LOAD and QUERY */
 };
 
 /**
@@ -155,18 +193,19 @@ struct quorate_event {
  *         DENIED, UNSUPPORTED; CONFIG: the log is no state machine's;
  *         OUT_OF_RANGE: commands are deleted, and no snapshot covers them; CONFLICT: a recovery has
  *         taken back commands that this instance has applied; CORRUPT: its digest differs from the
- *         elected instance's or the snapshot's, and the reason names the offset.
+ *         others' or the snapshot's, or another instance has taken a step that has failed here.
  */
 QUORATE_API int quorate_machine_next(struct quorate_machine *machine, int timeout_ms,
 				     const struct quorate_event **ret_event);
 
-/* ---- during APPLY and TIMER; none of these blocks, and at other times they return CONFIG ---- */
+/* ---- during a step; none of these blocks, and at other times they return CONFIG ---- */
 
 /**
  * Append a record to another log, exactly once. Every instance makes the same calls, and the
- * elected one publishes the records, those of one command in one transaction. While 8 MiB of
- * outputs are unpublished, no instance applies further commands.
- * Errors, which are alike in all instances: CONFIG; TOO_LARGE: see QUORATE_OUTPUT_BYTES_MAX.
+ * elected one publishes the records in order. Those of one command are one transaction, up to
+ * QUORATE_OUTPUT_BYTES_MAX and 255 partitions. While 8 MiB of outputs are unpublished, no instance
+ * applies further commands. A record without a partition goes to another machine's commands.
+ * Errors, which are alike in all instances: CONFIG, TOO_LARGE. NO_MEMORY ends the instance.
  */
 QUORATE_API int quorate_machine_emit(struct quorate_machine *machine, const char *log,
 				     const struct quorate_record *record);
@@ -177,14 +216,33 @@ QUORATE_API int quorate_machine_emit(struct quorate_machine *machine, const char
  */
 QUORATE_API int quorate_machine_set_timer(struct quorate_machine *machine, uint64_t time_ns);
 /**
- * Keep the command's result, for a DUPLICATE. Does nothing unless the event wants a reply.
- * Errors: TOO_LARGE: see QUORATE_REPLY_BYTES_MAX; a duplicate then gets STALE.
+ * Give the result of a command or a QUERY, which counts once the event is finished. Does nothing
+ * unless the event wants a reply.
+ * Errors: TOO_LARGE: see QUORATE_REPLY_BYTES_MAX; a caller then gets that, and a duplicate STALE.
  */
 QUORATE_API int quorate_machine_reply(struct quorate_machine *machine, const void *data,
 				      size_t size_bytes);
 /**
- * Give a hash of the state after this event. The instance ends if the elected one has given another
- * hash at the same offset. If a hash is costly, give one only at some offsets, the same everywhere.
+ * Refuse a command or a QUERY, with a reason in place of the reply. The program must have left the
+ * state unchanged. The library drops the command's outputs, and its change of the timer.
+ */
+QUORATE_API int quorate_machine_refuse(struct quorate_machine *machine, const void *reason,
+				       size_t size_bytes);
+/**
+ * The program has failed in a step or a QUERY, which ends that event. `cause` may be NULL.
+ *
+ * After a step, do not use the state before the next LOAD. If the command fails in all instances,
+ * they load a snapshot and apply the commands since, without this one. Its ticket then comes again,
+ * in DUPLICATE or FAILED. If another instance succeeds, this one ends. After a failed TIMER, or if
+ * an instance has died that may have succeeded, the machine halts for an operator.
+ * Errors, which end the instance: CORRUPT: the step has succeeded before; UNSUPPORTED: the
+ *         cluster's upgrade is not confirmed; CONFIG: it lacks the machine's digests.
+ */
+QUORATE_API int quorate_machine_fail(struct quorate_machine *machine, const char *cause);
+/**
+ * Give a hash of the state after this event. If the elected instance has given another hash at the
+ * same offset, the instances vote, and this one ends unless most of them agree with it.
+ * If a hash is costly, give one only at some offsets, the same everywhere.
  * Once the log has digests, only instances whose digests agree with those save snapshots, and only
  * those that have given one are elected. So always give one at the end of a complete LOAD, too.
  * Errors, if the loaded state has another hash than the saved one: ABORTED: do not use the state

@@ -145,6 +145,7 @@ struct dp_core *dp_core_create(struct qr_arena *arena, const struct dp_core_conf
 	dp_mail_create(core, sparse, config);
 	dp_read_create(core, sparse, config);
 	dp_coordinator_create(core, sparse, config);
+	dp_mailboxes_create(core, sparse, config);
 	dp_windows_create(core, arena, config);
 	dp_reader_create(core, arena, config);
 	dp_parts_create(core != NULL ? &core->clients.parts : NULL, arena, HELD_CHUNKS,

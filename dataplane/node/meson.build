@@ -12,6 +12,8 @@ qr_node_sources = files(
   'clients/intake.c',
   'clients/lease.c',
   'clients/lookahead.c',
+  'clients/machines.c',
+  'clients/mailboxes.c',
   'clients/opens.c',
   'clients/parts.c',
   'clients/producers.c',

@@ -158,7 +158,8 @@ static void receive_tail(struct dp_core *core, struct dp_group *group,
 static void serve_group_request(struct dp_core *core, struct dp_group *group,
 				const struct dp_client_request *request, struct dp_address from)
 {
-	if (request->type != WIRE_READ) /* a consumer reads all partitions, even the quiet ones */
+	/* A consumer reads all partitions, even the quiet ones, and an idle machine checks in. */
+	if (request->type != WIRE_READ && request->type != WIRE_CHECK_IN)
 		dp_pace_expedite(core, group);
 	if (request->type == WIRE_CHUNK || request->type == WIRE_SESSION_OPEN)
 		dp_gone_suspect(core, group);
@@ -176,6 +177,10 @@ static void serve_group_request(struct dp_core *core, struct dp_group *group,
 		dp_cursors_request(core, group, &request->cursor, from);
 	} else if (request->type == WIRE_HEARTBEAT) {
 		dp_coordinator_heartbeat(core, group, &request->heartbeat, from);
+	} else if (request->type == WIRE_CHECK_IN) {
+		dp_mailboxes_check_in(core, group, &request->check_in, from);
+	} else if (request->type == WIRE_LETTER) {
+		dp_mailboxes_forward(core, group, &request->letter, from);
 	} else {
 		QR_ASSERT(request->type == WIRE_STEP);
 		dp_steps_request(core, group, request->step, from);

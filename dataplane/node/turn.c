@@ -308,8 +308,9 @@ qr_ns dp_core_next_deadline(const struct dp_core *core)
 	qr_ns deadline_ns = qr_earlier(core->deadline_ns, core->clients.read_at_ns);
 
 	if (core->recovering > core->repairs.awaiting_repair || core->clients.reply_count != 0 ||
-	    core->clients.receipts.due_count != 0 || core->edge.guard.greeting_count != 0 ||
-	    core->cluster.history.owed != 0 || core->hosted.applying != core->hosted.version)
+	    core->clients.mailboxes.letter_end != 0 || core->clients.receipts.due_count != 0 ||
+	    core->edge.guard.greeting_count != 0 || core->cluster.history.owed != 0 ||
+	    core->hosted.applying != core->hosted.version)
 		return core->now_ns;
 	if (core->repairs.fetching) {
 		deadline_ns =

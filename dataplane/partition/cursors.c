@@ -99,6 +99,13 @@ bool dp_cursors_guard_outputs(const struct dp_cursors *cursors, const char *name
 	return strcmp(name, WIRE_OUTPUTS_GROUP) == 0 && dp_cursors_mark_machine(cursors);
 }
 
+bool dp_cursor_has_reached(const struct qr_cursor *cursor, const struct wire_claim *claim)
+{
+	return !wire_output_is_before(
+		wire_output_position_of(cursor->name, cursor->offset, &cursor->note),
+		wire_output_position_of(claim->name, claim->until, &claim->note));
+}
+
 bool dp_cursors_can_write(const struct dp_cursors *cursors, qr_index commit)
 {
 	return cursors->write_count < DP_CURSORS_UNCOMMITTED_MAX ||

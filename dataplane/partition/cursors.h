@@ -7,6 +7,7 @@
 #define DP_PARTITION_CURSORS_H
 
 #include "consensus/base/cursor.h"
+#include "consensus/wire/transactions.h"
 #include "dataplane/partition/rows.h"
 #include "dataplane/transport/address.h"
 
@@ -62,6 +63,8 @@ const struct qr_cursor *dp_cursor_named(const struct dp_cursors *cursors, const 
 bool dp_cursors_mark_machine(const struct dp_cursors *cursors);
 /** True for the group that records which outputs this partition's state machine has published. */
 bool dp_cursors_guard_outputs(const struct dp_cursors *cursors, const char *name);
+/** True if the commit of a native transaction with this claim would not move the cursor. */
+bool dp_cursor_has_reached(const struct qr_cursor *cursor, const struct wire_claim *claim);
 /** The slot's cursor after the entry `applied`, or the oldest one that is remembered. */
 const struct qr_cursor *dp_cursor_at(const struct dp_cursors *cursors, uint32_t slot,
 				     qr_index applied);

@@ -2,6 +2,7 @@
  * What a leader asks of the table of transactions (transactions.h). It logs its decision in the
  * chunk, so followers evaluate no conditions, and a retry gets the same vote. Owns no state.
  */
+#include "consensus/wire/election.h"
 #include "consensus/wire/idempotency.h"
 #include "dataplane/partition/state.h"
 
@@ -69,7 +70,9 @@ static enum qr_error check_claim(const struct dp_partition_state *state,
 {
 	const struct dp_transactions *table = &state->transactions;
 	const struct qr_cursor *cursor;
-	qr_offset reached;
+	const struct wire_output_position from = {
+		claim->from, wire_output_counts_of(claim->name, &claim->note).from};
+	struct wire_output_position reached;
 
 	if (claim->name[0] == '\0')
 		return QR_OK;
@@ -78,17 +81,22 @@ static enum qr_error check_claim(const struct dp_partition_state *state,
 	cursor = dp_cursor_named(&state->cursors, claim->name);
 	if (cursor->name[0] == '\0' || cursor->member != claim->member)
 		return QR_FENCED;
-	reached = cursor->offset;
+	reached = wire_output_position_of(cursor->name, cursor->offset, &cursor->note);
 	for (uint32_t p = 0; p < table->count; p++) {
 		const struct wire_claim *other = claim_of(table->parts[p], claim->name);
+		struct wire_output_position until;
 
-		if (table->parts[p]->marked == 0 && other != NULL)
-			reached = qr_later(reached, other->until);
+		if (table->parts[p]->marked != 0 || other == NULL)
+			continue;
+		until = wire_output_position_of(other->name, other->until, &other->note);
+		if (wire_output_is_before(reached, until))
+			reached = until;
 	}
 	/* A state machine's transaction that has outlasted a restore would skip outputs. */
-	if (reached < claim->from && dp_cursors_guard_outputs(&state->cursors, claim->name))
+	if (wire_output_is_before(reached, from) &&
+	    dp_cursors_guard_outputs(&state->cursors, claim->name))
 		return QR_CONFLICT;
-	return reached > claim->from || claim->until > end ? QR_CONFLICT : QR_OK;
+	return wire_output_is_before(from, reached) || claim->until > end ? QR_CONFLICT : QR_OK;
 }
 
 static enum qr_error check_room(const struct dp_transactions *table)

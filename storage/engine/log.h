@@ -273,6 +273,8 @@ void store_log_complete(struct store_log *log, const struct store_completion *co
  * moved, and asks again for space that there was not (disk full).
  */
 void store_log_retry(struct store_log *log);
+/** Until the next retry, keep no more expired files for reuse than a calm log does. */
+void store_log_be_frugal(struct store_log *log);
 
 /**
  * The contiguous durable prefix, under the generation in force: that of the latest store_truncate

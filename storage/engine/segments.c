@@ -209,6 +209,11 @@ void store_segments_tick(struct store_log *log)
 	}
 }
 
+void store_log_be_frugal(struct store_log *log)
+{
+	log->segments.busy_ticks = 0;
+}
+
 bool store_log_has_surplus(const struct store_log *log)
 {
 	const struct store_segments *segments = &log->segments;

@@ -1,11 +1,18 @@
-/* Any bytes as a state machine's label, catalog and head. What is accepted must encode alike. */
+/*
+ * Any bytes as a state machine's label, catalog, head, control records and letters. What is
+ * accepted must encode alike.
+ */
 #include "consensus/base/assert.h"
 #include "dataplane/client/state_machine/head.h"
+#include "dataplane/client/state_machine/letters.h"
 #include "tests/fuzz/fuzz.h"
 
 #define SENDERS 4
 #define RING_BYTES 32
-#define IMAGE_BYTES 1024
+#define IMAGE_BYTES (64u << 10)
+
+static struct dp_rules_member members[DP_RULES_MEMBERS];
+static struct dp_rules rules = {.members = members};
 
 static void check_label(struct qr_span bytes)
 {
@@ -16,7 +23,7 @@ static void check_label(struct qr_span bytes)
 	if (wire_get_record(bytes, &record) != QR_OK)
 		return;
 	if (wire_label_decode(&record, &label) != QR_OK) {
-		QR_ASSERT(!wire_machine_accepts(&record));
+		QR_ASSERT(wire_machine_check(&record, &label) != QR_OK);
 	} else if (label.author != 0) {
 		struct qr_span encoded = wire_label_encode(&label, again);
 
@@ -44,7 +51,7 @@ static bool read_head(struct dp_head *head, struct dp_senders *senders, struct q
 	enum qr_error error = QR_AGAIN;
 	const uint8_t *at = bytes.data;
 
-	*head = (struct dp_head){0};
+	*head = (struct dp_head){.rules = &rules};
 	for (size_t end = 1; end <= bytes.size_bytes && error == QR_AGAIN; end++) {
 		struct qr_reader reader = qr_reader_over(at, (size_t)(bytes.data + end - at));
 
@@ -88,6 +95,48 @@ static void check_head(struct qr_span bytes)
 	QR_ASSERT(memcmp(images[0], images[1], IMAGE_BYTES) == 0);
 }
 
+/** Each record has its size, its author and its value. No step is skipped twice, or once passed. */
+static void check_rules(struct qr_span bytes)
+{
+	struct qr_reader reader = qr_reader_over(bytes.data, bytes.size_bytes);
+
+	dp_rules_clear(&rules);
+	for (qr_offset offset = 0; !reader.failed; offset++) {
+		uint8_t again[WIRE_CONTROL_FIELDS_BYTES + WIRE_CONTROL_REST_BYTES];
+		struct qr_span value = {.size_bytes =
+						WIRE_CONTROL_FIELDS_BYTES + qr_read_u8(&reader)};
+		uint64_t author = qr_read_u8(&reader);
+		uint64_t passed = rules.passed;
+		struct dp_control control;
+
+		value.data = qr_read_bytes(&reader, value.size_bytes);
+		if (reader.failed || dp_control_decode(value, &control) != QR_OK)
+			continue;
+		QR_ASSERT(memcmp(dp_control_encode(&control, again).data, value.data,
+				 value.size_bytes) == 0);
+		QR_ASSERT(dp_rules_apply(&rules, offset, author, &control).skipped >= passed);
+		QR_ASSERT(rules.passed >= passed && rules.cause[DP_CAUSE_BYTES - 1] == '\0');
+	}
+}
+
+static void check_letters(struct qr_span bytes)
+{
+	struct qr_reader body = qr_reader_over(bytes.data, bytes.size_bytes);
+	struct dp_result_piece piece;
+	struct dp_reminder reminder;
+	struct dp_query query;
+
+	while (dp_letters_next_piece(&body, &piece)) {
+		QR_ASSERT(piece.at + piece.bytes.size_bytes <= QUORATE_REPLY_BYTES_MAX &&
+			  piece.bytes.data + piece.bytes.size_bytes == body.at);
+	}
+	body = qr_reader_over(bytes.data, bytes.size_bytes);
+	while (dp_letters_next_query(&body, &query))
+		QR_ASSERT(query.bytes.data + query.bytes.size_bytes == body.at);
+	body = qr_reader_over(bytes.data, bytes.size_bytes);
+	QR_ASSERT(dp_letters_next_reminder(&body, &reminder) == (bytes.size_bytes >= 16));
+}
+
 /* NOLINTNEXTLINE(readability-identifier-naming) */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 {
@@ -97,6 +146,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 		check_label(bytes);
 		check_catalog(bytes);
 		check_head(bytes);
+		check_rules(bytes);
+		check_letters(bytes);
 	}
 	return 0;
 }

@@ -83,6 +83,13 @@ foreach call : ['dp_producer_open', 'dp_producer_close', 'kafka_request_is_aband
   sim_wrapped += '-Wl,--wrap=' + call
 endforeach
 
+sim_machine_test = {
+  'deps': [sim_world_dep, declare_dependency(link_args: '-Wl,--wrap=sim_client_turn')],
+  'sources': files('callers.c', 'machines.c', 'programs.c', 'story.c'),
+  'timeout': 300,
+  'gate': true,
+}
+
 sim_tests = {
   'clocks': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'gate': true, 'asan_by_name': true},
   'compaction': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
@@ -101,7 +108,8 @@ sim_tests = {
   'leaders': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'logs': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true, 'asan_by_name': true},
   'expiry': {'deps': [sim_world_dep], 'sources': files('rot.c', 'story.c'), 'timeout': 300, 'gate': true},
-  'machines': {'deps': [sim_world_dep, declare_dependency(link_args: '-Wl,--wrap=sim_client_turn')], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
+  'machines': sim_machine_test,
+  'careless': sim_machine_test,
   'mtu': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300, 'gate': true},
   'network': {'deps': [sim_world_dep], 'sources': files('story.c'), 'timeout': 300},
   'passing': {

@@ -28,7 +28,7 @@ sys.path.insert(0, f"{CLIENT}/python")
 import quorate  # noqa: E402
 
 MACHINES = ("guarded", "stray", "used", "foreign", "copied", "large", "store", "book", "counter", "kept", "typed", "closed", "paid", "fronted",
-            "hashed", "misused", "careless")
+            "hashed", "misused", "careless", "ledger")
 LOGS = ("demo", "trades", "sink", "wide:partitions=3,record_max=2M", "narrow:partitions=3,record_max=4K", "picky:partitions=3,record_max=2M",
         *(f"{name}:partitions=3" for name in MACHINES))
 WARNINGS = logging.handlers.BufferingHandler(1000)
@@ -67,7 +67,7 @@ class Ballast(Tally):
     self.mebibytes, self.hash = mebibytes, hashlib.md5()
 
   def save(self, stream):
-    for number in range(self.mebibytes):
+    for number in range(self.mebibytes if self.count else 0):
       piece = number.to_bytes(4, "little") * (1 << 18)
       self.hash.update(piece)
       stream.write(piece)
@@ -101,6 +101,12 @@ def snapshot(machine, timeout_s=60):
   wait_for(lambda: machine.status().snapshot >= applied, timeout_s, "a snapshot")
 
 
+def has_digests(client, log):
+  """True if digests follow the latest command."""
+  kinds = [dict(record.headers)["quorate.sm"][0] for record in client.consumer(log, partitions=[1])]
+  return [kind for kind in kinds if kind in (1, 4)][-1] == 4
+
+
 def await_warning(words):
   wait_for(lambda: any(words in record.getMessage() for record in WARNINGS.buffer), 60, f"a warning with '{words}'")
 
@@ -109,7 +115,7 @@ def refusals(nodes):
   """a log that is no machine's is refused and left alone, and so are bad commands"""
   nodes.quorate("append", "used", "-p", "2", input=b"a record\n")
   with connect(nodes) as client:
-    for log, words in (("demo", "--partitions 3"), ("used", "has records"), ("none", "none")):
+    for log, words in (("demo", "machine create"), ("used", "has records"), ("none", "none")):
       check(words in str(error := error_of(lambda: client.machine(log, Tally()).wait(60))), f"{log}: {error}")
     for partition in "012":
       nodes.quorate("append", "used", "-p", partition, input=b"not fenced\n")
@@ -126,12 +132,16 @@ def refusals(nodes):
 
 def wrong_results(nodes):
   """a result that cannot be kept for a sender fails with the cause, and the machine continues"""
-  with connect(nodes) as client, client.machine("typed", Tally()) as machine:
+  class Sets(Tally):
+    def apply(self, command, context):
+      return {super().apply(command, context)}
+
+  with connect(nodes) as client, client.machine("typed", Sets()) as machine:
     try:
       raise tap.Failure(f"the result is {machine.submit('x', sender='ada', sequence=1).result(60)}")
     except TypeError as error:
       check("has applied" in str(error) and "return bytes" in str(error), error)
-    equal(machine.submit("x").result(60), 2, "the next result")
+    equal(machine.submit("x").result(60), {2}, "the next result")
 
 
 def repeated_requests(nodes):
@@ -143,7 +153,6 @@ def repeated_requests(nodes):
   with connect(nodes) as client:
     with client.machine("paid", Payments()) as machine, client.producer("paid") as producer:
       equal(machine.submit("pay", sender="first", sequence=1).result(60), b"1", "the result")
-      wait_for(lambda: machine.status().applied == 2, 60, "the record that begins version 2")
       for number in range(140_000):  # A producer is quicker than `submit`.
         producer.send("", partition=1, headers={"quorate.sm": b"\2" + bytes(8) + hashlib.md5(b"%d" % number).digest() + bytes(8)})
       producer.flush()
@@ -163,7 +172,7 @@ def front_ends(nodes):
       await_warning("no candidate saves")
       equal(front.status().snapshot, 0, "the front end's snapshot")
     with client.machine("fronted", Hashed()) as machine:
-      wait_for(lambda: machine.status().applied >= 3, 60, "the digests, and the record that begins version 2")
+      wait_for(lambda: has_digests(client, "fronted"), 60, "the digests")
       snapshot(machine)
     with client.machine("fronted", Tally(), candidate=False) as front:
       front.submit("x").result(60)
@@ -188,10 +197,13 @@ def digests_in_snapshots(nodes):
 
   with connect(nodes) as client:
     with client.machine("hashed", Hashed()) as machine:
-      machine.submit("x").result(60)
-      wait_for(lambda: machine.status().applied == 3, 60, "the digests, and the record that begins version 2")
-      machine.request_snapshot()
-      wait_for(lambda: machine.status().snapshot == 3, 60, "a snapshot that no digest follows")
+      for _ in range(2):  # The second snapshot trims the first command, so the initial state is of no use.
+        machine.submit("x").result(60)
+        wait_for(lambda: has_digests(client, "hashed"), 60, "the digests")
+        applied = machine.read(lambda _: machine.status().applied, 60)
+        machine.request_snapshot()
+        wait_for(lambda applied=applied: machine.status().snapshot == applied, 60, "a snapshot that no digest follows")
+      wait_for(lambda: client.offsets("hashed")[1].start, 60, "the trim")
     with client.machine("hashed", Tally()) as other:
       await_warning("'hashed': the machine uses digests")
       other.read(lambda _: None, 60)
@@ -203,11 +215,11 @@ def digests_in_snapshots(nodes):
     with client.machine("hashed", Rehashed(), digests=False) as machine:
       snapshot(machine)
     with client.machine("hashed", state := Rehashed()) as machine:
-      equal(machine.submit("x").result(60), 3, "the count")
+      equal(machine.submit("x").result(60), 4, "the count")
       state.save = lambda stream: stream.write(b"99")
       snapshot(machine)
     with client.machine("hashed", state := Rehashed()) as machine:
-      equal((machine.submit("x").result(60), state.loads), (5, 2), "the count and the loads after a wrong snapshot")
+      equal((machine.submit("x").result(60), state.loads), (6, 2), "the count and the loads after a wrong snapshot")
 
 
 def misused_states(nodes):
@@ -233,7 +245,7 @@ def misused_states(nodes):
     for count, state in enumerate((Tally(), Slotted()), 1):
       reopen = functools.partial(client.machine, "misused", state)
       check(isinstance(error_of(functools.partial(reopen, lease=0.001)), quorate.ConfigError), "a short lease")
-      check("--partitions 3" in str(error_of(functools.partial(client.machine("demo", state).wait, 60))), "another log")
+      check("machine create" in str(error_of(functools.partial(client.machine("demo", state).wait, 60))), "another log")
       with reopen() as machine:
         check("new object" in str(error_of(reopen)), "an object in use")
         equal(machine.submit("x").result(60), count, "the count")
@@ -342,7 +354,7 @@ def copied_commands(nodes):
   """a copy of a command, with its headers, is a further command and no own one"""
   with connect(nodes) as client, client.machine("copied", Tally()) as machine, client.producer("copied") as producer:
     machine.submit("x").result(60)
-    record = next(client.consumer("copied", partitions=[1]))
+    record = next(record for record in client.consumer("copied", partitions=[1]) if record.value == b"x")
     producer.append(record.value, headers=record.headers, partition=1)
     equal(machine.submit("x").result(60), 3, "the next command's result")
 
@@ -403,7 +415,7 @@ def an_outage(_):
     machine.read(lambda _: None, 60)
     for node in (1, 2):
       nodes.kill(node)
-    for call in (lambda: machine.submit(bytes(1000), timeout=60), lambda: machine.submit("x").result(60), lambda: machine.read(lambda _: None, 60)):
+    for call in (lambda: machine.submit(bytes(1000), timeout=60).result(60), lambda: machine.submit("x").result(60), lambda: machine.read(lambda _: None, 60)):
       check(isinstance(error := error_of(call), quorate.Unavailable), f"another error: {error}")
     nodes.start(1)
 
@@ -442,7 +454,7 @@ def retention(_):
     machine = client.machine("machine", Tally())
     snapshot(machine)
     machine.submit(">later").result(60)
-    await_warning("the outputs of 'machine' wait at offset 1")
+    await_warning("the outputs of 'machine' wait at offset 2")
     site.change("post", "/v1/logs", {"log": "later"})
     record = next(client.consumer("later", follow=True))
     equal((record.value, record.key, record.headers, record.timestamp_ns), (b"2", b"k", (("h", b"v"),), 7), "the output")
@@ -509,6 +521,12 @@ def the_examples(nodes):
   equal(shell(nodes, f"python3 - <<'END'\n{blocks(page('README.md'), 'python')[0]}END"), "5\n5\n", "the README's output")
 
 
+def the_callers_example(nodes):
+  """the manual's ledger prints what the manual says"""
+  manual = page("docs/develop/callers.md")
+  equal(shell(nodes, f"python3 - <<'END'\n{blocks(manual, 'python')[0]}END"), blocks(manual, "text")[0], "the output")
+
+
 def the_tutorial(nodes):
   """the tutorial's order book prints what the tutorial says"""
   text = page("docs/start/order-book.md")
@@ -534,5 +552,5 @@ if __name__ == "__main__":
   else:
     tap.run([refusals, wrong_results, repeated_requests, front_ends, digests_in_snapshots, misused_states, foreign_records, refused_records, stray_records,
              copied_commands, guarded_outputs, clean_exits, wide_outputs, an_outage, a_large_snapshot, the_examples, the_tutorial, retention, rights,
-             failed_snapshots, added_partitions],
+             failed_snapshots, added_partitions, the_callers_example],
             lambda: tap.running_cluster(logs=LOGS))

@@ -6,8 +6,10 @@ A segment file is as long as ever; what it takes is what `du` counts.
 
 import contextlib
 import os
+import time
 
 import tap
+import machines
 import smalldisk
 from cluster import Cluster, Problem, wait_for
 from tap import Skip, check, diag, equal
@@ -91,6 +93,28 @@ def crowded():
             nodes.kill_all()
 
 
+def a_snapshot_too_many():
+    """the nodes refuse a state machine's snapshot before the disk is full, and its previous one makes way at once"""
+    if reason := smalldisk.unavailable():
+        raise Skip(reason)
+    settings = {"storage": {"segment": "4M", "stride": "4M", "segments_ahead": "1", "journal": "0"}}
+    with Cluster(tap.BUILD, nodes=1, settings=settings, logs=("demo", "large:partitions=3")) as nodes, contextlib.ExitStack() as stack:
+        disk = smalldisk.SmallDisk(os.path.join(nodes.directory, "image"), nodes.data(1), 256 * MIB)
+        stack.callback(disk.umount)
+        stack.callback(nodes.close_processes)
+        nodes.start()
+        machine = stack.enter_context(machines.connect(nodes)).machine("large", machines.Ballast(48))
+        for _ in range(2):
+            machines.snapshot(machine)
+        disk.fill(40 * MIB)
+        time.sleep(1.5)  # The node measures its disk once a second.
+        machine.submit("x").result(60)
+        machine.request_snapshot()
+        machines.await_warning("too little room for a snapshot")
+        wait_for(lambda: disk.free_bytes() > 56 * MIB, 25, "the previous snapshot's space")
+        append(nodes, "demo", 0, b"x\n")
+
+
 def too_small():
     """a disk without room for all: the node says what they need, and the rest works"""
     reason = smalldisk.unavailable()
@@ -112,4 +136,4 @@ def too_small():
 
 if __name__ == "__main__":
     tap.keep_mounts_private()
-    tap.run([in_use, crowded, too_small])
+    tap.run([in_use, crowded, a_snapshot_too_many, too_small])

@@ -303,17 +303,6 @@ static void read_offset(void *field, char *text, struct argp_state *state)
 	choose(field, target, state);
 }
 
-static void read_whole_log(void *field, char *text, struct argp_state *state)
-{
-	struct ctl_log_name *name = field;
-
-	ctl_read_log(name, text, state);
-	if (name->partition != CTL_PARTITION_UNSET) {
-		ctl_usage_refuse(state, "this command covers all partitions: give '%s' alone",
-				 name->log);
-	}
-}
-
 static void check_reset(void *fields, const struct argp_state *state)
 {
 	const struct ctl_arguments *arguments = fields;
@@ -328,10 +317,7 @@ static void check_reset(void *fields, const struct argp_state *state)
 }
 
 static const struct ctl_usage_item any_log[] = {
-	{NULL, 0, "[LOG]", NULL, CTL_AT(log), read_whole_log}, {0}};
-static const struct ctl_usage_item whole_log[] = {
-	{NULL, 0, "LOG", "which log? 'quorate log list' names them", CTL_AT(log), read_whole_log},
-	{0}};
+	{NULL, 0, "[LOG]", NULL, CTL_AT(log), ctl_read_whole_log}, {0}};
 static const struct ctl_usage_item group_name[] = {
 	{NULL, 0, "CONSUMER-GROUP", "which group? 'quorate consumer-group list' names them",
 	 CTL_AT(name), NULL},
@@ -356,9 +342,10 @@ static const struct ctl_usage_item targets[] = {
 		.doc = verb##_doc, .run = run_##verb, __VA_ARGS__}
 
 COMMAND(list, print_list, .items = {any_log}, .lists = true, .watches = true);
-COMMAND(describe, print_group, .items = {whole_log, group_name}, .lists = true, .watches = true);
+COMMAND(describe, print_group, .items = {ctl_takes_whole_log, group_name}, .lists = true,
+	.watches = true);
 COMMAND(reset, reset_group, CTL_OWNS(), .check = check_reset, .lists = true, .destroys = true,
 	.items = {ctl_takes_log, group_name, targets, ctl_takes_partition, ctl_takes_dry_run,
 		  ctl_takes_yes});
 COMMAND(delete, delete_group, .destroys = true,
-	.items = {whole_log, group_name, ctl_takes_dry_run, ctl_takes_yes});
+	.items = {ctl_takes_whole_log, group_name, ctl_takes_dry_run, ctl_takes_yes});

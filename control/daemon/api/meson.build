@@ -42,6 +42,7 @@ ctl_api_sources = files(
   'records/commit.c',
   'records/election.c',
   'records/groups.c',
+  'records/machines.c',
   'records/read.c',
   'records/receipts.c',
   'records/routes.c',

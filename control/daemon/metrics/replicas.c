@@ -28,6 +28,7 @@ enum replica_value {
 	READY,
 	STAGE,
 	COMPACTION_FAILS,
+	MACHINE_DOWN,
 	REPLICA_VALUES
 };
 
@@ -66,6 +67,10 @@ static const struct ctl_family families[REPLICA_VALUES] = {
 		   "its data and does not count yet."},
 	[COMPACTION_FAILS] = {"quorate_replica_compaction_fails", CTL_FAMILY_GAUGE,
 			      "1 while the leader's compaction keeps failing; else absent."},
+	[MACHINE_DOWN] =
+		{"quorate_replica_machine_down", CTL_FAMILY_GAUGE,
+		 "At the leader of a state machine's commands: 1 it is halted; 2 it needs an "
+		 "instance, and has none; else absent."},
 };
 
 enum peer_value { CONNECTED, FOLLOWS, LAG_ENTRIES, LAG_BYTES, LAGS_RETENTION, PEER_VALUES };
@@ -131,6 +136,7 @@ static void fill_replica(struct ctl_row *row, const struct ctl_replica *replica)
 	row->values[SESSIONS] = group->sessions;
 	row->values[STAGE] = (double)replica->health.stage;
 	row->values[COMPACTION_FAILS] = replica->health.compaction_error != QR_OK ? 1 : NAN;
+	row->values[MACHINE_DOWN] = replica->machine != 0 ? (double)replica->machine : NAN;
 }
 
 /** How many of them do not serve, and why: few series, whatever the number of logs. */

@@ -68,9 +68,13 @@ static size_t *find_live(const struct dp_cut *cut, struct dp_cut_log *log,
 	return link;
 }
 
-static uint32_t claim_of(const char *name, qr_offset offset)
+static uint32_t claim_of(const char *name, qr_offset offset, const struct qr_note *note)
 {
-	return qr_crc32c((uint32_t)offset, (const uint8_t *)name, strlen(name)) | 1;
+	uint64_t count = wire_output_counts_of(name, note).until;
+
+	return qr_crc32c(qr_crc32c((uint32_t)offset, (const uint8_t *)&count, sizeof(count)),
+			 (const uint8_t *)name, strlen(name)) |
+	       1;
 }
 
 static struct dp_cut_row *join(struct dp_cut *cut, struct dp_cut_log *log,
@@ -97,8 +101,11 @@ static struct dp_cut_row *join(struct dp_cut *cut, struct dp_cut_log *log,
 		return part;
 	part->ready = log->last;
 	if (header->offset.name[0] != '\0' &&
-	    (is_relayed || header->offset.until > header->offset.from))
-		part->claim = claim_of(header->offset.name, header->offset.until);
+	    (is_relayed || header->offset.until > header->offset.from ||
+	     wire_output_counts_of(header->offset.name, &header->offset.note).until != 0)) {
+		part->claim =
+			claim_of(header->offset.name, header->offset.until, &header->offset.note);
+	}
 	while (part->is_home && qr_reader_left(&listed) != 0)
 		(void)add_row(cut, log, key, DP_CUT_REFERENCE, qr_read_u32(&listed));
 	return part;
@@ -191,7 +198,7 @@ static void add_cursor(const struct dp_cut *cut, struct dp_cut_log *log, struct 
 	if (log->trimmed != 0 && strcmp(cursor.name, WIRE_MACHINE_CURSOR) == 0)
 		log->floor = qr_later(log->floor, log->last);
 	for (size_t link = log->live; link != 0; link = cut->rows[link - 1].next) {
-		if (cut->rows[link - 1].claim == claim_of(cursor.name, cursor.offset))
+		if (cut->rows[link - 1].claim == claim_of(cursor.name, cursor.offset, &cursor.note))
 			note_effect(&cut->rows[link - 1], log);
 	}
 }
@@ -299,7 +306,9 @@ static void add_saved_page(struct dp_cut *cut, struct dp_cut_log *log,
 	struct dp_cut_row *part = join(cut, log, saved->key, &header);
 	const struct qr_cursor *cursor = dp_cursor_named(cursors, saved->offset.name);
 	bool has_moved = part->claim != 0 && cursor->name[0] != '\0' &&
-			 cursor->offset == saved->offset.until && cursor->time_ns >= saved->time_ns;
+			 cursor->offset == saved->offset.until &&
+			 dp_cursor_has_reached(cursor, &saved->offset) &&
+			 cursor->time_ns >= saved->time_ns;
 
 	if (saved->marked != 0 || has_moved)
 		note_effect(part, log);

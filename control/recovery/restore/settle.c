@@ -157,7 +157,7 @@ static void add_cursor(struct settling *settling, const struct dp_transaction *p
 	struct qr_writer writer = qr_writer_over(added.payload, sizeof(added.payload));
 
 	if (!dp_transaction_is_relayed(part) &&
-	    (slot == DP_ROW_NONE || cursor.offset >= part->offset.until))
+	    (slot == DP_ROW_NONE || dp_cursor_has_reached(&cursor, &part->offset)))
 		return;
 	if (slot == DP_ROW_NONE) { /* the claim has reserved a free slot */
 		for (slot = 0; dp_cursor_newest(cursors, slot)->name[0] != '\0';)

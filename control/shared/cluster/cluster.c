@@ -470,6 +470,8 @@ static void take_rows(struct dp_ask *ask, const struct wire_status_reply *status
 			.settings_sum = row.settings_sum,
 			.revision = row.revision,
 			.members_index = row.members_index,
+			.machine =
+				asking->member->level.newest >= WIRE_LEVEL_0_6_0 ? row.machine : 0,
 			.health = row.health,
 		};
 	}

@@ -45,6 +45,7 @@ struct ctl_replica {
 	uint32_t settings_sum;
 	uint64_t revision;
 	qr_index members_index;
+	uint8_t machine; /* enum wire_machine_health */
 	struct wire_health_group health;
 	qr_nodes behind; /* of a leader: its followers that are not in sync */
 };

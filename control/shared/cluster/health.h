@@ -45,7 +45,7 @@ struct ctl_group_name ctl_affected_name(const struct ctl_cluster *cluster,
 qr_ns ctl_health_uptime(const struct ctl_cluster *cluster, const struct ctl_replica *replica);
 /** The part of ctl_health_problems about members that do not follow, or are behind. */
 void ctl_health_find_followers(const struct ctl_cluster *cluster, struct ctl_findings *findings);
-/** Likewise, about logs that are closed, stale, diverged or not compacted. */
+/** Likewise, about logs that are closed, stale, diverged or not compacted, and state machines. */
 void ctl_health_find_reported(const struct ctl_cluster *cluster, struct ctl_findings *findings);
 /** "node" or "the nodes", to stand before their numbers. */
 const char *ctl_health_noun(qr_nodes nodes);

@@ -1,9 +1,11 @@
-/* The problems that replicas report of their logs: closed, stale, diverged, or not compacted. */
+/* The problems that replicas report of their logs: closed, stale, diverged, uncompacted, halted. */
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/names.h"
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/health.h"
+
+#include "consensus/wire/mailbox.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -146,10 +148,33 @@ static void find_compactions(const struct ctl_cluster *cluster, struct ctl_findi
 	}
 }
 
+static void find_machines(const struct ctl_cluster *cluster, struct ctl_findings *findings)
+{
+	for (uint32_t i = 0; i < cluster->partition_count; i++) {
+		const char *name = cluster->partitions[i].name;
+		const struct ctl_replica *leader =
+			ctl_cluster_leader(cluster, cluster->partitions[i].group);
+
+		if (leader != NULL && leader->machine == WIRE_MACHINE_HALTED) {
+			ctl_findings_add(findings,
+					 "the state machine '%s' is halted; 'quorate machine "
+					 "describe %s' says why",
+					 name, name);
+		} else if (leader != NULL && leader->machine == WIRE_MACHINE_UNATTENDED) {
+			ctl_findings_add(
+				findings,
+				"the state machine '%s' has no instance, although one has died or "
+				"commands wait; start one, or delete the log",
+				name);
+		}
+	}
+}
+
 void ctl_health_find_reported(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
 	find_closed(cluster, findings);
 	find_stale_settings(cluster, findings);
 	find_diverged(cluster, findings);
 	find_compactions(cluster, findings);
+	find_machines(cluster, findings);
 }

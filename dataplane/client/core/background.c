@@ -79,7 +79,7 @@ static bool would_oversleep(const struct quorate_client *client)
 void quorate_background_notify(struct quorate_client *client, uint64_t unanswered)
 {
 	struct dp_background *background = &client->background;
-	bool is_pipelined = unanswered >= PIPELINE_MIN;
+	bool is_pipelined = unanswered >= PIPELINE_MIN || background->has_backlog;
 
 	background->has_pipeline |= is_pipelined;
 	if (background->wake_ns != 0 &&

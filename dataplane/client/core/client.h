@@ -111,6 +111,7 @@ struct dp_metadata {
 
 /** What the program's polling thread has planned (background.c). */
 struct dp_background {
+	bool has_backlog;  /* of a state machine's events; the last of them is followed by a send */
 	int bell;	   /* -1: there is no such thread */
 	qr_ns wake_ns;	   /* the end of its sleep; 0: it will poll at once */
 	bool has_rung;	   /* so the bell is readable */

@@ -14,7 +14,7 @@
 	_Static_assert((int)QUORATE_##name == (int)QR_##name, "the lists differ");
 QR_ERRORS(SAME)
 #undef SAME
-_Static_assert((int)QUORATE_IN_DOUBT + 1 == (int)QR_ERROR_COUNT, "the lists differ");
+_Static_assert((int)QUORATE_REFUSED + 1 == (int)QR_ERROR_COUNT, "the lists differ");
 
 /* The same errors as in consensus/base/error.h, in the terms of a program that uses the library. */
 static const struct {
@@ -71,6 +71,7 @@ static const struct {
 	[QUORATE_ABORTED] = {"the transaction was aborted", "run it again"},
 	[QUORATE_IN_DOUBT] = {"the outcome of the transaction is not known",
 			      "ask for it by the transaction's id when the cluster answers again"},
+	[QUORATE_REFUSED] = {"the state machine has refused the request", "read its reason"},
 };
 
 #define ERROR_COUNT (sizeof(errors) / sizeof(errors[0]))

@@ -1,7 +1,7 @@
 /*
  * A replicated key-value store, with snapshots and failover. Start any number of copies:
  *
- *	quorate log create store --partitions 3
+ *	quorate machine create store
  *	store                  # runs an instance, which keeps the log short
  *	store KEY [VALUE]      # joins, sets the key if there is a value, and prints the key's value
  */

@@ -35,6 +35,7 @@ const (
 	ErrConflict     = Code(C.QUORATE_CONFLICT)
 	ErrFenced       = Code(C.QUORATE_FENCED)
 	ErrAborted      = Code(C.QUORATE_ABORTED)
+	ErrRefused      = Code(C.QUORATE_REFUSED) // by a state machine; the error's Reason is the program's
 	// ErrInDoubt also matches the error of a record that failed, but may be in the log.
 	ErrInDoubt = Code(C.QUORATE_IN_DOUBT)
 )

@@ -19,7 +19,9 @@ import "C"
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -31,16 +33,16 @@ type Machine struct {
 	stateLock chan struct{} // full while somebody uses the state; unlike a mutex, a select can wait for it
 	stop      context.CancelFunc
 	done      chan struct{}
+	undoings  atomic.Uint64 // counts the failed steps, after each of which the state goes back
 
 	// Only the instance's goroutine uses these.
 	stateID         stateID
 	hasChangedState bool
-	step            *Step // that is being applied
 
 	// The client's lock protects the rest.
 	handle   *C.struct_quorate_machine
 	commands map[C.uint64_t]*Result // by ticket
-	syncs    map[C.uint64_t]*Result // by ticket
+	syncs    map[C.uint64_t]*Result // by ticket; a caller's queries
 	closed   bool
 	err      error // why the instance has ended
 }
@@ -65,6 +67,7 @@ type Result struct {
 func (r *Result) Done() <-chan struct{} { return r.channel() }
 
 // Wait returns what Apply has returned. If the error matches ErrInDoubt, the command may still apply.
+// With ErrRefused, or with ErrAborted after a panic in all instances, it has no effect.
 // The end of the context does not withdraw the command.
 func (r *Result) Wait(ctx context.Context) ([]byte, error) {
 	if err := r.await(ctx, "the command has no result yet, and may still apply"); err != nil {
@@ -84,8 +87,8 @@ type MachineStatus struct {
 }
 
 // Machine starts an instance on a log with three partitions. The state must be the initial one: a state
-// that another instance uses or has changed gets ErrConfig. The options are Lease, and the settings of
-// quorate_machine_open. Machine does not wait, so a later call reports a log that does not exist.
+// that another instance uses or has changed gets ErrConfig. The options are Lease, Versions, and the settings
+// of quorate_machine_open. Machine does not wait, so a later call reports a log that does not exist.
 func (c *Client) Machine(ctx context.Context, log string, state StateMachine, options ...Option) (*Machine, error) {
 	if err := checkMethods(state); err != nil {
 		return nil, err
@@ -95,6 +98,11 @@ func (c *Client) Machine(ctx context.Context, log string, state StateMachine, op
 		return nil, &Error{Err: ErrConfig,
 			Reason: "another instance uses this state or has changed it, so commands would apply twice: pass a new one to each Machine"}
 	}
+	return c.openMachine(ctx, log, state, id, append(slices.Clip(options), Set("keep_initial", true)))
+}
+
+// openMachine takes over the claim of the state, which is nil for a caller.
+func (c *Client) openMachine(ctx context.Context, log string, state StateMachine, id stateID, options []Option) (*Machine, error) {
 	running, stop := context.WithCancel(context.Background())
 	m := &Machine{client: c, log: log, state: state, stateLock: make(chan struct{}, 1), stop: stop, done: make(chan struct{}),
 		stateID: id, commands: map[C.uint64_t]*Result{}, syncs: map[C.uint64_t]*Result{}}
@@ -153,6 +161,20 @@ func (m *Machine) Send(ctx context.Context, command Command) (result *Result, er
 // that any instance had applied before the call, so the read is linearizable. The function runs in the
 // caller's goroutine, and the instance applies nothing meanwhile. After an error, it has not run.
 func (m *Machine) Read(ctx context.Context, read func()) error {
+	for {
+		undoings, isCurrent := m.undoings.Load(), false
+		err := m.readSynced(ctx, func() {
+			if isCurrent = m.undoings.Load() == undoings; isCurrent {
+				read()
+			}
+		})
+		if err != nil || isCurrent {
+			return err
+		}
+	}
+}
+
+func (m *Machine) readSynced(ctx context.Context, read func()) error {
 	synced := &Result{future: future{client: m.client}}
 	err := m.call(ctx, func() C.int {
 		m.syncs[C.quorate_machine_sync(m.handle)] = synced

@@ -85,6 +85,11 @@ func ResumeAt(bookmark Bookmark) Option {
 	return option
 }
 
+// Versions gives the lowest and the highest version of its code that a state machine supports.
+func Versions(lowest, highest uint32) Option {
+	return Set("versions", fmt.Sprintf("%d-%d", lowest, highest))
+}
+
 func invalid(format string, arguments ...any) error {
 	return &Error{Err: ErrConfig, Reason: fmt.Sprintf(format, arguments...)}
 }

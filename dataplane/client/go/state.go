@@ -25,9 +25,10 @@ static struct taken_event next_event(struct quorate_machine *machine)
 	return taken;
 }
 
-static int keep_reply(struct quorate_machine *machine, const uint8_t *data, size_t size_bytes)
+static int give_reply(struct quorate_machine *machine, const uint8_t *data, size_t size_bytes,
+		      bool is_refusal)
 {
-	return quorate_machine_reply(machine, data, size_bytes);
+	return (is_refusal ? quorate_machine_refuse : quorate_machine_reply)(machine, data, size_bytes);
 }
 */
 import "C"
@@ -45,21 +46,28 @@ import (
 	"unsafe"
 )
 
-const leaveLimit = 2 * time.Second // then a successor publishes the rest
+const (
+	leaveLimit    = 2 * time.Second // then a successor publishes the rest
+	resultsAtOnce = 256             // under the client's lock
+)
 
 // StateMachine is the application's state. One goroutine calls its methods, and never during a Read.
-// A method must not wait for its own instance, as Submit, Read and Close do. A panic ends the instance,
-// except in Save and Load, where it counts as an error.
+// A method must not wait for its own instance, as Submit, Read and Close do. After a panic in Apply, a
+// Load undoes the command, and the machine skips it if all instances have panicked. In Save and Load, a
+// panic counts as an error.
 //
 // The state may also have any of these methods. One of these names with another signature is refused.
 //
+//	OnQuery(request []byte) ([]byte, error) // answers a Caller, and changes nothing; an error refuses
+//	OnSwitch(step *Step)      // migrates the state to step.Version
+//	FrozenCopy() Saver        // a copy that another goroutine saves, while commands apply
 //	OnTimer(step *Step)       // the time of Step.SetTimer has come
-//	Digest() (uint64, bool)   // a hash of the state, after each Apply, OnTimer and Load; false: none this time
+//	Digest() (uint64, bool)   // a hash of the state, after each step and Load; false: none this time
 //	OnElected(epoch uint64)   // this instance now runs the timer and publishes the emitted records
 //	OnDeposed()               // it no longer does; not called when the instance ends
 //	OnWarning(err error)      // something fails, and the library keeps trying; the default is log.Print
 //
-// An instance whose digest differs from the elected one's ends with ErrCorrupt. One that differs from the
+// An instance whose digest differs from the majority's ends with ErrCorrupt. One that differs from the
 // snapshot's counts as an error of Load.
 // If the machine uses digests, an instance is elected only once it has given one.
 type StateMachine interface {
@@ -72,7 +80,15 @@ type StateMachine interface {
 	Load(snapshot io.Reader) error
 }
 
+// Saver is the part of a StateMachine that a frozen copy needs.
+type Saver interface {
+	Save(snapshot io.Writer) error
+}
+
 type (
+	withQuery    interface{ OnQuery([]byte) ([]byte, error) }
+	withSwitch   interface{ OnSwitch(*Step) }
+	withCopy     interface{ FrozenCopy() Saver }
 	withTimer    interface{ OnTimer(*Step) }
 	withDigest   interface{ Digest() (uint64, bool) }
 	withElected  interface{ OnElected(uint64) }
@@ -97,6 +113,9 @@ func checkMethods(state StateMachine) error {
 		wanted    reflect.Type
 		signature string
 	}{
+		{has(all.MethodByName("OnQuery")), reflect.TypeFor[withQuery](), "OnQuery([]byte) ([]byte, error)"},
+		{has(all.MethodByName("OnSwitch")), reflect.TypeFor[withSwitch](), "OnSwitch(*quorate.Step)"},
+		{has(all.MethodByName("FrozenCopy")), reflect.TypeFor[withCopy](), "FrozenCopy() quorate.Saver"},
 		{has(all.MethodByName("OnTimer")), reflect.TypeFor[withTimer](), "OnTimer(*quorate.Step)"},
 		{has(all.MethodByName("Digest")), reflect.TypeFor[withDigest](), "Digest() (uint64, bool)"},
 		{has(all.MethodByName("OnElected")), reflect.TypeFor[withElected](), "OnElected(uint64)"},
@@ -111,12 +130,21 @@ func checkMethods(state StateMachine) error {
 	return nil
 }
 
-// Step is one call of Apply or OnTimer, and is valid until that returns. It is the same in all
+// Step is one call of Apply, OnTimer or OnSwitch, and is valid until that returns. It is the same in all
 // instances, and so are the errors of its methods.
 type Step struct {
 	Offset  uint64    // in the log's partition of commands
 	Time    time.Time // the cluster's, in UTC; it never falls
+	Version uint32    // of the code
 	machine *Machine
+	refusal *Error
+}
+
+// Refuse ends the command with ErrRefused and this reason. Apply must have left the state unchanged, and
+// returns what Refuse does. The command's emitted records and its change of the timer are dropped.
+func (s *Step) Refuse(reason string) []byte {
+	s.refusal = &Error{Err: ErrRefused, Reason: reason}
+	return nil
 }
 
 // Emit appends a record to another log, exactly once. Its partition is that of its key.
@@ -162,11 +190,7 @@ func (m *Machine) run(running context.Context) {
 	err := errors.New("quorate: a method of the state has ended its goroutine")
 	defer func() {
 		if cause := recover(); cause != nil {
-			place := ""
-			if m.step != nil {
-				place = fmt.Sprintf("at offset %d, ", m.step.Offset)
-			}
-			err = fmt.Errorf("quorate: %sa method of the state has panicked: %v\n%s", place, cause, debug.Stack())
+			err = fmt.Errorf("quorate: a method of the state has panicked: %v\n%s", cause, debug.Stack())
 		}
 		if !m.hasChangedState {
 			claimed.Delete(m.stateID)
@@ -200,11 +224,13 @@ func (m *Machine) takeEvents(running context.Context) error {
 			m.stateLock <- struct{}{}
 		}
 		switch next.raw.kind {
-		case C.QUORATE_EVENT_APPLY, C.QUORATE_EVENT_TIMER:
+		case C.QUORATE_EVENT_APPLY, C.QUORATE_EVENT_TIMER, C.QUORATE_EVENT_SWITCH:
 			m.hasChangedState = true
 			err = m.apply(&next)
+		case C.QUORATE_EVENT_QUERY:
+			err = m.answerQuery(next.data)
 		case C.QUORATE_EVENT_SAVE:
-			err = m.save(running)
+			err = m.beginSave(running)
 		case C.QUORATE_EVENT_LOAD:
 			m.hasChangedState = true
 			isIncomplete, err = m.load(running)
@@ -222,58 +248,105 @@ func (m *Machine) takeEvents(running context.Context) error {
 
 func (m *Machine) unlockState() { <-m.stateLock }
 
-// nextEvent also resolves the results that need no method of the state.
+// nextEvent also resolves the results that need no method of the state, some at a time.
 func (m *Machine) nextEvent(running context.Context) (next event, err error) {
 	err = m.call(running, func() C.int {
-		taken := C.next_event(m.handle)
-		if taken.code != C.QUORATE_OK {
-			return taken.code
-		}
-		raw := taken.event
-		next = event{raw: *raw, data: C.GoBytes(raw.data, C.int(raw.size_bytes))}
-		next.raw.data = nil // keep no pointer that C frees
-		if raw.error != C.QUORATE_OK {
-			next.err = &Error{Err: Code(raw.error), Reason: string(next.data), inDoubt: raw.kind == C.QUORATE_EVENT_FAILED}
-			next.data = nil
-		}
-		switch raw.kind {
-		case C.QUORATE_EVENT_DUPLICATE, C.QUORATE_EVENT_FAILED:
-			resolve(m.commands, raw.ticket, next.data, next.err)
-		case C.QUORATE_EVENT_SYNCED:
-			resolve(m.syncs, raw.ticket, nil, next.err)
+		for range resultsAtOnce {
+			taken := C.next_event(m.handle)
+			if taken.code != C.QUORATE_OK {
+				return taken.code
+			}
+			raw := taken.event
+			next = event{raw: *raw, data: C.GoBytes(raw.data, C.int(raw.size_bytes))}
+			next.raw.data = nil // keep no pointer that C frees
+			if raw.error != C.QUORATE_OK {
+				next.err = &Error{Err: Code(raw.error), Reason: string(next.data), inDoubt: raw.kind == C.QUORATE_EVENT_FAILED}
+				next.data = nil
+			}
+			switch raw.kind {
+			case C.QUORATE_EVENT_DUPLICATE, C.QUORATE_EVENT_FAILED, C.QUORATE_EVENT_RESULT:
+				resolve(m.commands, raw.ticket, next.data, next.err)
+			case C.QUORATE_EVENT_SYNCED, C.QUORATE_EVENT_ANSWER:
+				resolve(m.syncs, raw.ticket, next.data, next.err)
+			default:
+				return C.QUORATE_OK
+			}
 		}
 		return C.QUORATE_OK
 	})
 	return next, err
 }
 
-func (m *Machine) apply(next *event) error {
-	step := &Step{uint64(next.raw.offset), timeOf(next.raw.time_ns).UTC(), m}
-	m.step = step
-	var reply []byte
+func (m *Machine) takeStep(step *Step, next *event) (reply []byte) {
 	if next.raw.kind == C.QUORATE_EVENT_APPLY {
-		reply = m.state.Apply(step, next.data)
-	} else if state, has := m.state.(withTimer); has {
+		return m.state.Apply(step, next.data)
+	}
+	if state, has := m.state.(withTimer); has && next.raw.kind == C.QUORATE_EVENT_TIMER {
 		state.OnTimer(step)
 	}
-	digest, hasDigest := m.digest()
-	m.step = nil
-	if !bool(next.raw.wants_reply) && !hasDigest {
+	if state, has := m.state.(withSwitch); has && next.raw.kind == C.QUORATE_EVENT_SWITCH {
+		state.OnSwitch(step)
+	}
+	if step.refusal != nil {
+		panic("only Apply can refuse")
+	}
+	return nil
+}
+
+func (m *Machine) apply(next *event) error {
+	step := &Step{Offset: uint64(next.raw.offset), Time: timeOf(next.raw.time_ns).UTC(), Version: uint32(next.raw.version), machine: m}
+	var reply []byte
+	var digest uint64
+	var hasDigest bool
+	if failure := catch(func() error { reply = m.takeStep(step, next); digest, hasDigest = m.digest(); return nil }); failure != nil {
+		m.undoings.Add(1)
+		err := fmt.Errorf("quorate: at offset %d, a method of the state has panicked: %v\n%s", step.Offset, failure.cause, failure.stack)
+		if m.fail(failure, false) != nil {
+			return err
+		}
+		m.warn(err)
+		return nil
+	}
+	if !bool(next.raw.wants_reply) && !hasDigest && step.refusal == nil {
 		m.client.lock.Lock()
 		defer m.client.lock.Unlock()
 		resolve(m.commands, next.raw.ticket, reply, nil)
 		return nil
 	}
 	return m.call(context.Background(), func() C.int {
-		if next.raw.wants_reply {
-			C.keep_reply(m.handle, address(reply), C.size_t(len(reply))) // if it is too large, a repetition gets ErrStale
+		if step.refusal != nil {
+			m.reply([]byte(step.refusal.Reason), true)
+			resolve(m.commands, next.raw.ticket, nil, step.refusal)
+		} else {
+			m.reply(reply, false)
+			resolve(m.commands, next.raw.ticket, reply, nil)
 		}
-		resolve(m.commands, next.raw.ticket, reply, nil)
 		if hasDigest {
 			return C.quorate_machine_digest(m.handle, C.uint64_t(digest))
 		}
 		return C.QUORATE_OK
 	})
+}
+
+// reply runs under the client's lock. If the data is too large, the library tells whoever has asked.
+func (m *Machine) reply(data []byte, isRefusal bool) {
+	C.give_reply(m.handle, address(data), C.size_t(len(data)), C.bool(isRefusal))
+}
+
+func (m *Machine) answerQuery(request []byte) error {
+	state, has := m.state.(withQuery)
+	if !has {
+		return nil
+	}
+	var reply []byte
+	var refusal error
+	if failure := catch(func() error { reply, refusal = state.OnQuery(request); return nil }); failure != nil {
+		return m.fail(failure, false)
+	}
+	if refusal != nil {
+		reply = []byte(refusal.Error())
+	}
+	return m.call(context.Background(), func() C.int { m.reply(reply, refusal != nil); return C.QUORATE_OK })
 }
 
 func (m *Machine) digest() (uint64, bool) {
@@ -294,36 +367,78 @@ func (m *Machine) notify(next *event) {
 			state.OnDeposed()
 		}
 	case C.QUORATE_EVENT_WARNING:
-		if state, has := m.state.(withWarnings); has {
-			state.OnWarning(next.err)
-		} else {
-			log.Print(next.err)
-		}
+		m.warn(next.err)
 	}
 }
 
-// catch turns a panic into an error.
-func catch(transfer func() error) (err error) {
+func (m *Machine) warn(err error) {
+	if state, has := m.state.(withWarnings); has {
+		state.OnWarning(err)
+	} else {
+		log.Print(err)
+	}
+}
+
+// failure is the error of a method of the state, or its panic.
+type failure struct {
+	cause any
+	stack []byte // of a panic
+}
+
+func (f *failure) Error() string {
+	if f.stack != nil {
+		return fmt.Sprintf("panic: %v", f.cause)
+	}
+	return fmt.Sprint(f.cause)
+}
+
+func (f *failure) Unwrap() error {
+	err, _ := f.cause.(error)
+	return err
+}
+
+func catch(method func() error) (failed *failure) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = fmt.Errorf("panic: %v", cause)
+			failed = &failure{cause, debug.Stack()}
 		}
 	}()
-	return transfer()
+	if err := method(); err != nil {
+		return &failure{cause: err}
+	}
+	return nil
 }
 
-// failSnapshot returns an error if the instance ends.
-func (m *Machine) failSnapshot(cause error) error {
+// fail returns an error if the instance ends.
+func (m *Machine) fail(cause *failure, isOfSnapshot bool) error {
 	text := C.CString(cause.Error())
 	defer C.free(unsafe.Pointer(text))
-	return m.call(context.Background(), func() C.int { return C.quorate_machine_fail_snapshot(m.handle, text) })
+	return m.call(context.Background(), func() C.int {
+		if isOfSnapshot {
+			return C.quorate_machine_fail_snapshot(m.handle, text)
+		}
+		return C.quorate_machine_fail(m.handle, text)
+	})
 }
 
-func (m *Machine) save(running context.Context) error {
+func (m *Machine) beginSave(running context.Context) error {
+	state, has := m.state.(withCopy)
+	if !has {
+		return m.save(running, m.state)
+	}
+	var frozen Saver
+	if failure := catch(func() error { frozen = state.FrozenCopy(); return nil }); failure != nil {
+		return m.fail(failure, true)
+	}
+	go m.save(running, frozen) // It fails only if the instance has ended.
+	return nil
+}
+
+func (m *Machine) save(running context.Context, state Saver) error {
 	stream := &snapshot{machine: m, running: running}
 	buffered := bufio.NewWriterSize(stream, 64<<10)
-	if err := catch(func() error { return m.state.Save(buffered) }); err != nil && stream.err == nil {
-		return m.failSnapshot(err)
+	if err := catch(func() error { return state.Save(buffered) }); err != nil && stream.err == nil {
+		return m.fail(err, true)
 	}
 	isComplete := buffered.Flush() == nil
 	return m.call(context.Background(), func() C.int { C.quorate_machine_end_save(m.handle, C.bool(isComplete)); return C.QUORATE_OK })
@@ -333,7 +448,7 @@ func (m *Machine) save(running context.Context) error {
 func (m *Machine) load(running context.Context) (isIncomplete bool, err error) {
 	stream := &snapshot{machine: m, running: running}
 	if err := catch(func() error { return m.state.Load(stream) }); err != nil && stream.err == nil {
-		if m.failSnapshot(err) == nil {
+		if m.fail(err, true) == nil {
 			return true, nil
 		}
 		return true, fmt.Errorf("quorate: the state cannot be loaded: %w", err)

@@ -14,6 +14,7 @@
 #include "consensus/wire/client.h"
 #include "consensus/wire/groups.h"
 #include "consensus/wire/level.h"
+#include "consensus/wire/mailbox.h"
 #include "consensus/wire/record.h"
 #include "consensus/wire/rows.h"
 #include "consensus/wire/transactions.h"
@@ -230,6 +231,7 @@ struct dp_answer {
 		struct dp_found found;
 		struct wire_cursor_reply cursor;
 		struct wire_assignment assignment;
+		struct wire_check_in_reply check_in;
 		struct wire_step_reply step;
 		struct wire_undecided_reply undecided;
 	};

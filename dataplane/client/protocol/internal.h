@@ -227,6 +227,7 @@ struct dp_pending {
 	union {
 		struct wire_campaign campaign;
 		struct dp_search search;
+		struct wire_check_in check_in;
 		struct wire_cursor cursor_request;
 		struct wire_heartbeat heartbeat;
 		struct wire_members members;
@@ -267,6 +268,7 @@ struct dp_client {
 	uint32_t pending_end; /* no question from here on is used */
 	struct dp_scheduler scheduler;
 	struct dp_flows flows;
+	struct dp_mailbox *mailboxes; /* a list */
 	struct wire_endpoint nodes[QR_NODE_MAX + 1];
 	qr_ns narrow_until_ns[QR_NODE_MAX + 1]; /* path_mtu.c */
 	uint16_t route_bytes[QR_NODE_MAX + 1];	/* dp_client_set_route; 0: unknown */

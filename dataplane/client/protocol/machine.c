@@ -8,6 +8,7 @@
 #include "consensus/wire/layout.h"
 #include "dataplane/client/protocol/channels.h"
 #include "dataplane/client/protocol/internal.h"
+#include "dataplane/client/protocol/mailbox.h"
 #include "dataplane/client/protocol/waitset.h"
 
 #define JOINS 16u /* cores whose cells may mingle on the way */
@@ -264,6 +265,8 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 		return receive_records(client, from, message);
 	case WIRE_NEWS:
 		return dp_waitsets_receive(client, from, message);
+	case WIRE_LETTER:
+		return dp_mailbox_receive(client, message);
 	case WIRE_RECEIPT:
 		return dp_flows_receive(client, from, message);
 	case WIRE_DESCRIPTION:
@@ -276,6 +279,7 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 	case WIRE_UNDECIDED_REPLY:
 	case WIRE_MEMBERS_REPLY:
 	case WIRE_PATH_REPLY:
+	case WIRE_CHECK_IN_REPLY:
 		return dp_client_answered(client, from, message, rest);
 	case WIRE_RAFT:
 	case WIRE_FRAGMENT:
@@ -297,6 +301,7 @@ static enum qr_error receive_message(struct dp_client *client, qr_node from,
 	case WIRE_UNDECIDED:
 	case WIRE_PROBE:
 	case WIRE_PATH:
+	case WIRE_CHECK_IN:
 		break;
 	}
 	return QR_MALFORMED;
@@ -422,6 +427,7 @@ void dp_client_gone(struct dp_client *client, qr_node node, uint8_t core, qr_ns 
 			dp_scheduler_renew(&client->scheduler, fetcher);
 	}
 	dp_waitsets_gone(client, node);
+	dp_mailbox_hear_gone(client, node);
 	for (uint32_t i = 0; i < client->scheduler.busy_count; i++) {
 		struct dp_producer *producer = client->scheduler.producers[i];
 
@@ -566,6 +572,7 @@ unsigned dp_client_poll(struct dp_client *client, qr_ns now_ns, struct dp_client
 		if (client->pending[i].used)
 			dp_pending_poll(&client->pending[i], &turn);
 	}
+	dp_mailbox_poll(&turn);
 	dp_flows_poll(&turn);
 	dp_scheduler_poll(&client->scheduler, &turn);
 	end_all_shared(&turn);
@@ -591,6 +598,7 @@ qr_ns dp_client_next_deadline(const struct dp_client *client)
 			deadline = qr_earlier(deadline, dp_pending_deadline(&client->pending[i]));
 	}
 	deadline = qr_earlier(dp_waitsets_deadline(client), deadline);
-	deadline = qr_earlier(dp_flows_deadline(client), deadline);
+	deadline = dp_mailbox_has_letters(client) ? 0
+						  : qr_earlier(dp_flows_deadline(client), deadline);
 	return qr_earlier(dp_scheduler_deadline(&client->scheduler), deadline);
 }

@@ -215,6 +215,10 @@ QR_MUST_USE enum qr_error dp_client_ask_campaign(struct dp_client *client,
  */
 QR_MUST_USE enum qr_error dp_client_ask_trim(struct dp_client *client,
 					     const struct dp_question *question, qr_offset before);
+/** The answer may also be QR_CONFIG: the log is no state machine's; or QR_UNSUPPORTED. */
+QR_MUST_USE enum qr_error dp_client_ask_check_in(struct dp_client *client,
+						 const struct dp_question *question,
+						 const struct wire_check_in *check_in);
 /** Takes the fields of STATUS. */
 QR_MUST_USE enum qr_error dp_client_ask_undecided(struct dp_client *client,
 						  const struct dp_question *question,

@@ -117,6 +117,13 @@ enum qr_error dp_client_ask_campaign(struct dp_client *client, const struct dp_q
 					  .run_until_ns = run_until_ns});
 }
 
+enum qr_error dp_client_ask_check_in(struct dp_client *client, const struct dp_question *question,
+				     const struct wire_check_in *check_in)
+{
+	return start(client, question,
+		     &(struct dp_pending){.type = WIRE_CHECK_IN, .check_in = *check_in});
+}
+
 enum qr_error dp_client_ask_trim(struct dp_client *client, const struct dp_question *question,
 				 qr_offset before)
 {
@@ -268,6 +275,9 @@ static void put(struct qr_writer *writer, struct dp_pending *pending)
 	} else if (pending->type == WIRE_HEARTBEAT) {
 		pending->heartbeat.request = pending->request;
 		wire_put_heartbeat(writer, pending->question.group, &pending->heartbeat);
+	} else if (pending->type == WIRE_CHECK_IN) {
+		pending->check_in.request = pending->request;
+		wire_put_check_in(writer, pending->question.group, &pending->check_in);
 	} else if (pending->type == WIRE_STEP) {
 		pending->step.request = pending->request;
 		wire_put_step(writer, pending->question.group, &pending->step);
@@ -536,6 +546,25 @@ static enum qr_error receive_group_reply(struct dp_client *client, qr_node from,
 	return QR_OK;
 }
 
+static enum qr_error receive_check_in(struct dp_client *client, qr_node from,
+				      const struct wire_message *message)
+{
+	struct wire_check_in_reply *reply = &client->answer.check_in;
+	enum qr_error error = wire_get_check_in_reply(message, reply);
+	struct dp_pending *pending;
+
+	if (error != QR_OK)
+		return error;
+	pending = dp_pending_find(client, WIRE_CHECK_IN, reply->request);
+	if (pending == NULL || pending->question.group != message->group)
+		return QR_STALE;
+	if (reply->status != QR_OK && reply->status != QR_DENIED && reply->status != QR_CONFIG &&
+	    reply->status != QR_UNSUPPORTED)
+		return ask_again(client, pending, from, reply->status, reply->leader);
+	dp_pending_end(client, pending, reply->status);
+	return QR_OK;
+}
+
 static enum qr_error receive_status(struct dp_client *client, const struct wire_message *message,
 				    struct qr_reader *rest)
 {
@@ -620,6 +649,8 @@ enum qr_error dp_client_answered(struct dp_client *client, qr_node from,
 		return receive_tail(client, from, message);
 	if (message->type == WIRE_STATUS_REPLY)
 		return receive_status(client, message, rest);
+	if (message->type == WIRE_CHECK_IN_REPLY)
+		return receive_check_in(client, from, message);
 	if (message->type == WIRE_STEP_REPLY)
 		return receive_step(client, from, message);
 	if (message->type == WIRE_MEMBERS_REPLY)

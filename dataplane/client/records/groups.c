@@ -428,6 +428,11 @@ static bool take_commit(struct query *query, const struct dp_answer *answer)
 	/* Drop a crashed member's claim first, or the audit sees only that member's commit. */
 	if (reply->cursor.member != 0 && query->request.offset > reply->cursor.offset)
 		query->request.offset = reply->cursor.offset;
+	/* The count of a record's published outputs belongs to its offset. */
+	query->request.note = query->request.offset == reply->cursor.offset
+				      ? wire_output_counts_note(wire_output_counts_of(
+						reply->cursor.name, &reply->cursor.note))
+				      : (struct qr_note){0};
 	query->request.op = WIRE_CURSOR_SET;
 	query->request.seen = reply->applied;
 	return false;

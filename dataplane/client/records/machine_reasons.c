@@ -2,8 +2,10 @@
 #include "dataplane/client/records/machine.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
-enum detail { NOTHING, OFFSET, FAILURE };
+/* FAILURE quotes the program on a snapshot or a call, and STEP on a step, after its offset. */
+enum detail { NOTHING, OFFSET, FAILURE, STEP, VERSION };
 
 /* A message is "log 'NAME': ", the cause, its detail, and the step. */
 static const struct {
@@ -14,7 +16,9 @@ static const struct {
 	const char *step;
 } texts[] = {
 	{DP_OPENING, QR_CONFIG, "it has records, and is no state machine's", NOTHING,
-	 "create a log with 'quorate log create NAME --partitions 3', and start an instance first"},
+	 "check the name, or run 'quorate machine create', which adopts records in partition 1"},
+	{DP_OPENING, QR_NOT_FOUND, "it is no state machine's", NOTHING,
+	 "check the name, or run 'quorate machine create'"},
 	{DP_OPENING, QR_UNSUPPORTED, "the cluster is too old for state machines", NOTHING,
 	 "upgrade all nodes, and run 'quorate cluster upgrade'"},
 	{DP_READING, QR_CONFIG, "its commands were compacted", NOTHING, "restore the log"},
@@ -54,9 +58,58 @@ static const struct {
 	 "repair load, or request a snapshot from an instance that still runs"},
 	{DP_LOADING, QR_IN_DOUBT, "this instance fell behind, and a snapshot replaces its commands",
 	 NOTHING, "submit the command again only with the same sender and sequence"},
+	{DP_LOADING, QR_NOT_FOUND, "the state must be replaced, and there is no snapshot", NOTHING,
+	 "restart the instance. It keeps an initial state only if save writes that, within 64 MiB"},
+	{DP_LOADING, QR_CONFLICT, "the snapshot that this instance has loaded was rejected",
+	 NOTHING, "restart the instance"},
+	{DP_JOINING, QR_TOO_LARGE, "the machine has too many instances", NOTHING,
+	 "use callers for the programs that need no state"},
+	{DP_CHECKING_IN, QR_CONFIG, "it is no state machine's", NOTHING, "check the name"},
+	{DP_CHECKING_IN, QR_UNSUPPORTED, "the cluster is too old for callers", NOTHING,
+	 "upgrade all nodes, and run 'quorate cluster upgrade'"},
+	{DP_FAILING, QR_ABORTED, "all instances skip the step that has failed", STEP,
+	 "it has no effect, but undoing it costs a reload"},
+	{DP_FAILING, QR_CORRUPT, "this instance has failed where another has succeeded,", STEP,
+	 "restart it, with the code that has succeeded"},
+	{DP_FAILING, QR_UNSUPPORTED, "the program has failed", STEP,
+	 "repair it, or run 'quorate cluster upgrade', after which such commands are skipped"},
+	{DP_HALTING, QR_BUSY, "the machine is halted, because the program has failed", STEP,
+	 "start repaired code, or see 'quorate machine describe' and 'quorate machine skip'"},
+	{DP_UNDOING, QR_CORRUPT, "the machine has skipped what this instance has applied", OFFSET,
+	 "check the log's name, and restart the instance"},
+	{DP_UNDOING, QR_TOO_LARGE, "too many commands have failed since the last snapshot", NOTHING,
+	 "request a snapshot from an instance that still runs"},
+	{DP_DISPUTING, QR_CORRUPT, "most instances have another digest than this one", OFFSET,
+	 "apply is not deterministic, or the instances run different code"},
+	{DP_SWITCHING, QR_UNSUPPORTED, "the machine needs version", VERSION,
+	 "start code that has it among its versions"},
+	{DP_FINDING_INSTANCE, QR_TIMED_OUT, "no instance of the machine answers callers", NOTHING,
+	 "start one that is a candidate, and has the right to trim"},
+	{DP_FINDING_INSTANCE, QR_BUSY, "the machine is halted", NOTHING,
+	 "'quorate machine describe' says why"},
+	{DP_AWAITING_RESULT, QR_TIMED_OUT, "no instance has sent the result in time", NOTHING,
+	 "the command may still apply, so repeat it only if it has an id or a sender"},
+	{DP_AWAITING_RESULT, QR_BUSY, "too many results wait for the program", NOTHING,
+	 "take them between the calls, and make only a few calls in a callback"},
+	{DP_CALLING, QR_IN_DOUBT, "no instance has the command's result any more", NOTHING,
+	 "repeat it only if it has an id or a sender"},
+	{DP_CALLING, QR_ABORTED, "the command has failed in all instances", FAILURE,
+	 "it has no effect"},
+	{DP_CALLING, QR_TOO_LARGE, "the command has applied, but its result exceeds 64 KiB",
+	 NOTHING, "return less, and emit the rest"},
+	{DP_CALLING, QR_UNSUPPORTED,
+	 "the command has applied, but the program has no result for callers", NOTHING,
+	 "let apply return bytes"},
+	{DP_QUERYING, QR_TIMED_OUT, "no instance has answered the query in time", NOTHING,
+	 "repeat it, or see 'quorate machine describe'"},
+	{DP_QUERYING, QR_ABORTED, "the query has failed", FAILURE, "check it, and the program"},
+	{DP_QUERYING, QR_TOO_LARGE, "the query's result exceeds 64 KiB", NOTHING, "ask for less"},
+	{DP_QUERYING, QR_UNSUPPORTED, "the program answers no queries", NOTHING,
+	 "give its state the method on_query, OnQuery or onQuery"},
 	{DP_DEDUPLICATING, QR_CONFLICT,
-	 "the command is refused, because another one has applied with its sender and sequence",
-	 NOTHING, "give each request its own sender or sequence, and repeat it unchanged"},
+	 "the command is refused, because another one has applied with its id, or its sender and "
+	 "sequence",
+	 NOTHING, "give each request its own, and repeat it unchanged"},
 	{DP_DEDUPLICATING, QR_BUSY,
 	 "the machine refuses commands of further senders, because it remembers too many", NOTHING,
 	 "retry later, or use fewer senders, each with rising sequences"},
@@ -72,6 +125,12 @@ static const struct {
 	 "look at the warnings of the elected instance, or start a candidate"},
 	{DP_SAVING, QR_ABORTED, "the program has abandoned a snapshot", FAILURE,
 	 "the log grows until one is complete"},
+	{DP_SAVING, QR_NOT_FOUND, "the program cannot save its initial state within 64 MiB",
+	 FAILURE, "until there is a snapshot, a command that throws ends this instance"},
+	{DP_STALLING, QR_NO_MEMORY, "the outputs of a command exceed the memory", OFFSET,
+	 "give the instance more, or skip the command with 'quorate machine skip'"},
+	{DP_SAVING, QR_NO_SPACE, "the nodes' disks have too little room for a snapshot", NOTHING,
+	 "the next attempt deletes the previous snapshot; free some space"},
 	{DP_SAVING, QR_STALE, "the program has saved nothing of a snapshot for ten minutes",
 	 NOTHING, "another instance takes over"},
 	{DP_SAVING, QR_FENCED, "another instance has taken over a snapshot", NOTHING,
@@ -86,29 +145,49 @@ static const struct {
 	 NOTHING, "ask an administrator for a role with --trim on this log"},
 };
 
+static void print_detail(const struct quorate_machine *machine, const struct dp_trouble *trouble,
+			 enum detail detail, char ret_text[DP_CAUSE_BYTES + 64])
+{
+	const char *cause = detail == STEP	? machine->instance->cause
+			    : detail == FAILURE ? machine->cause
+						: "";
+	int length = 0;
+
+	ret_text[0] = '\0';
+	if (detail == OFFSET || detail == STEP)
+		length = snprintf(ret_text, 40, " at offset %" PRIu64, trouble->offset);
+	if (detail == VERSION) {
+		length = snprintf(ret_text, 40, " %" PRIu32 " of the code",
+				  machine->instance->program_version);
+	}
+	if (cause[0] != '\0')
+		(void)snprintf(ret_text + length, DP_CAUSE_BYTES + 4, " (%s)", cause);
+}
+
 int dp_machine_explain(const struct quorate_machine *machine, const struct dp_trouble *trouble)
 {
 	static const char *const verbs[DP_ACTIVITIES] = {
 		[DP_SUBMITTING] = "submit to",
+		[DP_JOINING] = "append to and read",
+		[DP_CHECKING_IN] = "call",
 		[DP_ELECTING] = "hold an election in",
 		[DP_SAVING] = "save a snapshot in",
 		[DP_TRIMMING] = "trim",
 		[DP_OPENING] = "append to and read (the first instance must also trim)",
 		[DP_CLAIMING] = ("use consumer group '" WIRE_OUTPUTS_GROUP "' on")};
+	bool is_of_sender = trouble->activity == DP_CALLING &&
+			    (trouble->error == QR_STALE || trouble->error == QR_CONFLICT ||
+			     trouble->error == QR_BUSY);
+	enum dp_activity activity = is_of_sender ? DP_DEDUPLICATING : trouble->activity;
 	const char *log = machine->handle.log;
 
 	for (size_t t = 0; t < sizeof(texts) / sizeof(texts[0]); t++) {
-		if (texts[t].activity != trouble->activity || texts[t].error != trouble->error)
+		char detail[DP_CAUSE_BYTES + 64];
+
+		if (texts[t].activity != activity || texts[t].error != trouble->error)
 			continue;
-		if (texts[t].detail == OFFSET) {
-			return DP_REFUSE(trouble->error, "log '%s': %s at offset %" PRIu64 "; %s",
-					 log, texts[t].cause, trouble->offset, texts[t].step);
-		}
-		if (texts[t].detail == FAILURE && machine->snapshot_failure[0] != '\0') {
-			return DP_REFUSE(trouble->error, "log '%s': %s (%s); %s", log,
-					 texts[t].cause, machine->snapshot_failure, texts[t].step);
-		}
-		return DP_REFUSE(trouble->error, "log '%s': %s; %s", log, texts[t].cause,
+		print_detail(machine, trouble, texts[t].detail, detail);
+		return DP_REFUSE(trouble->error, "log '%s': %s%s; %s", log, texts[t].cause, detail,
 				 texts[t].step);
 	}
 	if (trouble->activity == DP_PUBLISHING) {

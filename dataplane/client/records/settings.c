@@ -468,11 +468,36 @@ enum qr_error dp_election_settings_parse(const char *const *list,
 
 /* ---- state machines ---- */
 
+static enum qr_error take_versions(const struct pair *pair, struct dp_instance_config *config)
+{
+	const char *at = pair->value;
+	uint64_t min = 0;
+	bool is_valid = scan(&at, UINT32_MAX, &min);
+	uint64_t max = min;
+
+	if (!is_valid || (skip(&at, '-') && !scan(&at, UINT32_MAX, &max)) || *at != '\0' ||
+	    max < min) {
+		return refuse(pair,
+			      "a version such as 2, or the lowest and the highest, such as 1-2");
+	}
+	config->version_min = (uint32_t)min;
+	config->version_max = (uint32_t)max;
+	return QR_OK;
+}
+
 static enum qr_error take_for_machine(const struct pair *pair, void *context)
 {
-	struct dp_instance_config *config = context;
+	struct dp_machine_settings *settings = context;
+	struct dp_instance_config *config = &settings->instance;
 	bool is_known = false;
 
+	if (sets(pair, "caller", &is_known))
+		return take_switch(pair, "no", "yes", &settings->is_caller);
+	settings->is_of_instance |= !is_known;
+	if (sets(pair, "versions", &is_known))
+		return take_versions(pair, config);
+	if (sets(pair, "keep_initial", &is_known))
+		return take_switch(pair, "no", "yes", &settings->keeps_initial);
 	if (is(pair, "name") || is(pair, "lease_ms"))
 		return take_for_election(pair, &config->candidacy);
 	if (sets(pair, "candidate", &is_known))
@@ -482,17 +507,25 @@ static enum qr_error take_for_machine(const struct pair *pair, void *context)
 	if (sets(pair, "snapshot_bytes", &is_known))
 		return take_number(pair, 1, BUFFER_MAX_BYTES, &config->snapshot_bytes);
 	return is_known ? QR_OK
-			: refuse_name(pair, "name, lease_ms, candidate, digests or snapshot_bytes");
+			: refuse_name(
+				  pair,
+				  "name, lease_ms, candidate, versions, digests, snapshot_bytes, "
+				  "keep_initial or caller");
 }
 
 enum qr_error dp_machine_settings_parse(const char *const *list,
-					struct dp_instance_config *ret_config,
+					struct dp_machine_settings *ret_settings,
 					struct dp_reason *ret_reason)
 {
 	enum qr_error error;
 
-	*ret_config =
-		(struct dp_instance_config){.is_candidate = true, .snapshot_bytes = 16u << 20};
-	error = dp_election_settings_parse(NULL, &ret_config->candidacy, ret_reason);
-	return error == QR_OK ? take_list(list, take_for_machine, ret_config, ret_reason) : error;
+	*ret_settings = (struct dp_machine_settings){
+		.instance = {.is_candidate = true, .snapshot_bytes = 16u << 20}};
+	error = dp_election_settings_parse(NULL, &ret_settings->instance.candidacy, ret_reason);
+	if (error == QR_OK)
+		error = take_list(list, take_for_machine, ret_settings, ret_reason);
+	if (error != QR_OK || !ret_settings->is_caller || !ret_settings->is_of_instance)
+		return error;
+	return dp_reason_give(ret_reason, QR_CONFIG,
+			      "a caller takes no other setting: remove them");
 }

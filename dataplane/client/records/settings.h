@@ -76,9 +76,16 @@ QR_MUST_USE enum qr_error dp_election_settings_parse(const char *const *list,
 						     struct dp_candidate_config *ret_config,
 						     struct dp_reason *ret_reason);
 
+struct dp_machine_settings {
+	struct dp_instance_config instance; /* only what a user may set */
+	bool keeps_initial;
+	bool is_caller;
+	bool is_of_instance; /* the list has another setting than `caller` */
+};
+
 /** As dp_election_settings_parse, for the fields that a state machine's settings name. */
 QR_MUST_USE enum qr_error dp_machine_settings_parse(const char *const *list,
-						    struct dp_instance_config *ret_config,
+						    struct dp_machine_settings *ret_settings,
 						    struct dp_reason *ret_reason);
 
 /** Copy the name of a consumer group. Errors: QR_CONFIG, with a reason. */

@@ -20,7 +20,9 @@ struct dp_transaction_log {
 	struct dp_transaction_log *next;
 	uint64_t chosen_for; /* the number of the transaction that has chosen `chosen` */
 	uint32_t chosen;     /* the partition for records without a key */
-	bool is_gone;	     /* the name must be looked up again */
+	bool knows_kind;     /* A state machine's outputs need the next field. */
+	bool is_of_machine;
+	bool is_gone; /* the name must be looked up again */
 	struct dp_used_partition *partitions[DP_LOG_PARTITIONS_MAX]; /* NULL: not in use */
 };
 
@@ -68,7 +70,7 @@ uint32_t dp_transaction_partition_of(const struct dp_transaction_log *log,
 /** Add a partition without records or conditions. Blocks. */
 int dp_transaction_enlist(struct quorate_transactor *transactor, const char *log,
 			  uint32_t partition);
-/** As quorate_transaction_send with timeout 0. @param partition  UINT32_MAX: by the key. */
+/** As quorate_transaction_send with timeout 0. */
 int dp_transaction_send_decoded(struct quorate_transactor *transactor, const char *log,
 				uint32_t partition, const struct wire_record *record);
 /** Let the commit move a cursor in a log that the caller has found. Does not block. */

@@ -350,11 +350,8 @@ int quorate_transaction_send(struct quorate_transactor *transactor, const char *
 int dp_transaction_send_decoded(struct quorate_transactor *transactor, const char *log,
 				uint32_t partition, const struct wire_record *record)
 {
-	const struct quorate_record routing = {
-		.key = record->has_key ? record->key.data : NULL,
-		.key_bytes = record->key.size_bytes,
-		.flags = partition != UINT32_MAX ? QUORATE_RECORD_PARTITION : 0,
-		.partition = partition};
+	const struct quorate_record routing = {.flags = QUORATE_RECORD_PARTITION,
+					       .partition = partition};
 	struct addition addition = {transactor, log, .expected = WIRE_ANY_OFFSET,
 				    .record = &routing, .encoded.record = *record};
 	int error = (int)wire_record_measure(record, &addition.encoded.size_bytes);

@@ -1,44 +1,155 @@
 /*
- * Control records, which change a machine's rules at one offset, in all instances alike. Owns the
- * machine's version.
+ * Passes the records to the rules (rules.h), and acts on what those decide. Owns the queues of
+ * skips and switches.
  *
- * Every machine begins with version 1, and its earlier commands always replay under those rules.
- * A control record ends the instances of 0.5.0, before they can diverge. So no instance appends
- * one until the cluster's upgrade is confirmed.
+ * Records come from the feed, or earlier from the scanner. The rules take each of them once.
  */
-#include "consensus/wire/level.h"
 #include "dataplane/client/state_machine/internal.h"
 
-/** The versions differ only for machines with senders or digests. */
-static bool needs_version_2(const struct dp_instance *instance)
+void dp_control_restart(struct dp_instance *instance)
 {
-	return instance->version == 1 &&
-	       (instance->senders.newer.count != 0 || instance->agreement != DP_NO_DIGESTS ||
-		instance->has_given_digest);
-}
+	struct dp_scanner *scanner = &instance->scanner;
 
-void dp_control_turn(struct dp_instance *instance)
-{
-	static const uint8_t op = WIRE_MACHINE_VERSION_2;
-	/* Any other instance may lack the right to append. */
-	bool appends = instance->config.is_candidate || instance->submitted != 0;
-
-	if (needs_version_2(instance) && instance->cluster_level >= WIRE_LEVEL_0_6_0 && appends &&
-	    !instance->is_upgrading && !instance->is_leaving && instance->feed.has_caught_up &&
-	    dp_instance_is_sound(instance) && dp_instance_await(instance, instance->duties_ns)) {
-		instance->is_upgrading =
-			dp_instance_append(instance,
-					   (struct wire_label){.kind = WIRE_LABEL_CONTROL},
-					   (struct qr_span){&op, sizeof(op)}) == QR_OK;
+	dp_scanner_stop(instance);
+	dp_fifo_clear(&instance->skips);
+	dp_fifo_clear(&instance->switches);
+	instance->program_version = instance->rules.version;
+	instance->attendance.is_required |= instance->rules.has_begun;
+	scanner->next = instance->applied;
+	scanner->is_verified = false;
+	if (scanner->next > scanner->witness) {
+		scanner->witness = scanner->next;
+		scanner->witness_time_ns = instance->time_ns;
 	}
 }
 
-void dp_control_apply(struct dp_instance *instance, struct qr_span value)
+static void queue(struct dp_instance *instance, struct dp_fifo *fifo, uint64_t step)
 {
-	if (!wire_machine_op_is_known(value)) {
+	const char *cause = fifo == &instance->skips ? instance->rules.cause : "";
+	struct dp_decided *decided;
+
+	if (instance->config.is_observer)
+		return;
+	decided = dp_fifo_push(fifo, sizeof(*decided) + strlen(cause) + 1);
+	if (decided == NULL) {
+		dp_instance_end(instance, DP_UNDOING, QR_TOO_LARGE);
+		return;
+	}
+	*decided = (struct dp_decided){step, instance->rules.version};
+	memcpy(decided->cause, cause, strlen(cause) + 1);
+}
+
+/** The state has a step that the machine lacks. If only the snapshot is to blame, take another. */
+static void disown_state(struct dp_instance *instance, enum dp_activity activity, uint64_t step)
+{
+	if (dp_steps_bound(instance) == dp_timer_step(instance->feed.base)) {
+		instance->feed.must_reload = instance->feed.must_reject = true;
+	} else {
+		dp_instance_end(instance, activity, QR_CORRUPT);
+		instance->end.offset = step / 2;
+	}
+}
+
+static void take_skip(struct dp_instance *instance, uint64_t step)
+{
+	struct dp_pause *pause = &instance->pause;
+
+	queue(instance, &instance->skips, step);
+	instance->latest_skip = step;
+	if (pause->failed == step) {
+		instance->warnings[DP_FAILING].error = QR_OK; /* Each skip deserves its warning. */
+		dp_instance_warn(instance, DP_FAILING, QR_ABORTED);
+		instance->warnings[DP_FAILING].offset = step / 2;
+		instance->feed.must_reload |= pause->is_dirty;
+		pause->failed = DP_NO_STEP;
+	} else if (step < dp_steps_bound(instance) && !instance->config.is_observer) {
+		disown_state(instance, DP_UNDOING, step);
+	}
+}
+
+static void take_vote(struct dp_instance *instance, struct dp_vote won)
+{
+	bool is_judged =
+		!instance->config.ignores_digests && !instance->config.is_observer &&
+		won.step < dp_steps_bound(instance) &&
+		(instance->has_given_digest || won.step < dp_timer_step(instance->feed.base));
+
+	if (is_judged && !dp_duties_has_digest(instance, won)) {
+		disown_state(instance, DP_DISPUTING, won.step);
+	} else if (instance->pause.vote.step == won.step) {
+		instance->pause.vote.step = DP_NO_STEP;
+		instance->digests_sent = 0;
+	}
+}
+
+static void note_membership(struct dp_instance *instance, const struct dp_received *record,
+			    const struct dp_control *control)
+{
+	struct dp_attendance *attendance = &instance->attendance;
+	const struct dp_rules_member *own = dp_rules_find(&instance->rules, instance->mailbox.id);
+
+	attendance->is_required = true;
+	attendance->is_member =
+		own != NULL && own->until == DP_LIVE && own->attempt == attendance->attempt;
+	if (record->label.author != instance->mailbox.id || control->op != WIRE_MACHINE_JOIN)
+		return;
+	if (own == NULL)
+		dp_instance_end(instance, DP_JOINING, QR_TOO_LARGE);
+	if (attendance->first_time_ns == 0)
+		attendance->first_time_ns = record->time_ns;
+}
+
+static void take_control(struct dp_instance *instance, const struct dp_received *record,
+			 const struct dp_control *control)
+{
+	const struct dp_ruling ruling =
+		dp_rules_apply(&instance->rules, record->offset, record->label.author, control);
+	struct dp_pause *pause = &instance->pause;
+
+	note_membership(instance, record, control);
+	if (ruling.is_switched)
+		queue(instance, &instance->switches, instance->rules.switched);
+	if (ruling.skipped != DP_NO_STEP)
+		take_skip(instance, ruling.skipped);
+	if (ruling.won.step != DP_NO_STEP)
+		take_vote(instance, ruling.won);
+	/* A snapshot shortens the next replay, and lets the old version or the losers' state go. */
+	if (ruling.is_switched || ruling.skipped != DP_NO_STEP || ruling.won.step != DP_NO_STEP ||
+	    control->op == WIRE_MACHINE_SAVE)
+		instance->saver.wanted = qr_later(instance->saver.wanted, record->offset + 1);
+	if (pause->failed < instance->rules.passed) { /* Another instance has taken the step. */
+		if (pause->is_dirty)
+			dp_instance_end(instance, DP_FAILING, QR_CORRUPT);
+		pause->failed = DP_NO_STEP;
+	}
+	instance->due_ns = 0;
+}
+
+void dp_control_take(struct dp_instance *instance, const struct dp_received *record,
+		     struct qr_span value)
+{
+	struct dp_scanner *scanner = &instance->scanner;
+	struct dp_control control;
+
+	if (record->offset < scanner->next)
+		return;
+	scanner->next = record->offset + 1;
+	if (scanner->next > scanner->witness) {
+		scanner->witness = scanner->next;
+		scanner->witness_time_ns = record->time_ns;
+	}
+	if (record->label.kind == WIRE_LABEL_DIGESTS &&
+	    value.size_bytes >= WIRE_DIGEST_PAIR_BYTES) {
+		struct qr_reader last =
+			qr_reader_over(value.data + value.size_bytes - WIRE_DIGEST_PAIR_BYTES, 8);
+
+		scanner->digested = qr_read_u64(&last) + 1;
+	}
+	if (record->label.kind != WIRE_LABEL_CONTROL)
+		return;
+	if (dp_control_decode(value, &control) == QR_OK) {
+		take_control(instance, record, &control);
+	} else {
 		dp_instance_end(instance, DP_READING, QR_UNSUPPORTED);
-	} else if (instance->version == 1) { /* Several instances may have appended the record. */
-		instance->version = 2;
-		dp_senders_start_clock(&instance->senders, instance->time_ns);
 	}
 }

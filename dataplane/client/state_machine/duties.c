@@ -7,6 +7,8 @@
 #include "dataplane/client/state_machine/internal.h"
 
 #define STUCK_NS (5000 * QR_MS)
+#define VOTE_NS (3000 * QR_MS) /* at least, for a majority to gather */
+#define RECENT_NS (10000 * QR_MS)
 #define DIGESTS_NS (100 * QR_MS)
 #define DIGESTS_MAX_BYTES (16u << 10) /* in one record */
 
@@ -24,7 +26,7 @@ static bool is_fit(struct dp_instance *instance)
 			instance->saver.phase != DP_SAVER_IDLE);
 	}
 	if (!instance->config.is_candidate || instance->feed.phase != DP_FEED_APPLYING ||
-	    dp_instance_lacks_digests(instance))
+	    dp_instance_lacks_digests(instance) || instance->pause.vote.step != DP_NO_STEP)
 		return false;
 	if (!dp_outbox_has_room(instance))
 		return true; /* Only publishing lets this instance continue. */
@@ -131,7 +133,6 @@ static bool compare_digest(struct dp_instance *instance, struct dp_digest logged
 		instance->agreement = DP_UNCOMPARED;
 	if (logged.offset < instance->digests_compared)
 		return true;
-	instance->digests_compared = logged.offset + 1;
 	instance->agreement = DP_DIGEST_MISSED;
 	while ((own = dp_fifo_peek(&instance->digests)) != NULL && own->offset <= logged.offset) {
 		if (own->offset == logged.offset && own->value != logged.value)
@@ -140,24 +141,67 @@ static bool compare_digest(struct dp_instance *instance, struct dp_digest logged
 			instance->agreement = DP_AGREED;
 		dp_fifo_pop(&instance->digests);
 	}
+	instance->digests_compared = logged.offset + 1;
 	return true;
 }
 
-void dp_duties_check_digests(struct dp_instance *instance, struct qr_span digests)
+bool dp_duties_has_digest(const struct dp_instance *instance, struct dp_vote vote)
 {
-	struct qr_reader reader = qr_reader_over(digests.data, digests.size_bytes);
+	uint64_t position = instance->digests.head;
+	const struct dp_digest *own;
 
+	while ((own = dp_fifo_step(&instance->digests, &position)) != NULL) {
+		if (dp_record_step(own->offset) == vote.step)
+			return own->value == vote.digest;
+	}
+	return false;
+}
+
+/**
+ * New code must not outvote the history that it replays. So an instance disputes only digests from
+ * its own time, or recent ones of a live member.
+ */
+static bool may_dispute(const struct dp_instance *instance, const struct dp_received *record)
+{
+	const struct dp_rules_member *accused =
+		dp_rules_find(&instance->rules, record->label.author);
+	bool is_live = accused != NULL && accused->until == DP_LIVE;
+
+	return instance->attendance.is_member &&
+	       record->time_ns + (is_live ? RECENT_NS : 0) >= instance->attendance.first_time_ns;
+}
+
+static void lose_dispute(struct dp_instance *instance)
+{
+	dp_instance_end(instance, DP_CHECKING, QR_CORRUPT);
+	instance->end.offset = instance->pause.vote.step / 2;
+}
+
+void dp_duties_check_digests(struct dp_instance *instance, const struct dp_received *record)
+{
+	struct qr_reader reader = qr_reader_over(record->bytes, record->size_bytes);
+
+	if (dp_rules_is_outvoted(&instance->rules, record->label.author))
+		return;
 	while (!instance->config.ignores_digests &&
 	       qr_reader_left(&reader) >= WIRE_DIGEST_PAIR_BYTES) {
+		const struct dp_digest *own;
 		struct dp_digest logged;
 
 		logged.offset = qr_read_u64(&reader);
 		logged.value = qr_read_u64(&reader);
-		if (!compare_digest(instance, logged)) {
-			dp_instance_end(instance, DP_CHECKING, QR_CORRUPT);
-			instance->end.offset = logged.offset;
-			return;
-		}
+		if (compare_digest(instance, logged))
+			continue;
+		own = dp_fifo_peek(&instance->digests);
+		instance->pause =
+			(struct dp_pause){.failed = DP_NO_STEP,
+					  .vote = {dp_record_step(own->offset), own->value},
+					  .accused = record->label.author,
+					  .since_ns = instance->now_ns};
+		instance->due_ns = 0;
+		if (!may_dispute(instance, record))
+			lose_dispute(instance);
+		return;
 	}
 	if (dp_instance_lacks_digests(instance))
 		dp_instance_warn(instance, DP_CHECKING, QR_CONFIG);
@@ -196,6 +240,11 @@ static void send_digests(struct dp_instance *instance)
 
 void dp_duties_turn(struct dp_instance *instance)
 {
+	qr_ns vote_ns = qr_later(instance->config.candidacy.lease_ms * QR_MS, VOTE_NS);
+
+	if (instance->pause.vote.step != DP_NO_STEP &&
+	    dp_instance_await(instance, instance->pause.since_ns + vote_ns))
+		lose_dispute(instance);
 	campaign(instance);
 	instance->knows_clock &= dp_instance_is_elected(instance);
 	if (dp_instance_is_elected(instance) && dp_instance_is_sound(instance) &&

@@ -8,7 +8,7 @@
 #include "dataplane/client/state_machine/internal.h"
 
 #define WAIT_MS 250u
-#define SILENCE_NS (1000 * QR_MS)
+#define REST_NS (20 * QR_MS)
 #define INBOX_RECORDS 4u /* of the largest size; the fetcher pauses at the first one */
 
 static bool reads_commands(const struct dp_feed *feed)
@@ -61,23 +61,38 @@ static void take_chunk(struct dp_instance *instance, qr_offset offset,
 	}
 }
 
-/** @param record  NULL for the last offset of an opaque batch. */
+static bool can_apply(const struct dp_instance *instance, const struct wire_record *record)
+{
+	return record != NULL && record->value.size_bytes <= instance->config.command_max_bytes;
+}
+
+/* Only leaders of 0.5.0 have stored batches, oversized records and malformed labels. */
+struct wire_label dp_feed_label(const struct dp_instance *instance,
+				const struct wire_record *record)
+{
+	struct wire_label label = {.kind = WIRE_LABEL_TICK};
+
+	if (can_apply(instance, record) && wire_label_decode(record, &label) != QR_OK)
+		label.kind = WIRE_LABEL_COMMAND;
+	return label;
+}
+
 static void take_command(struct dp_instance *instance, qr_offset offset,
 			 const struct wire_record *record, uint64_t time_ns)
 {
-	bool is_skipped =
-		record == NULL || record->value.size_bytes > instance->config.command_max_bytes;
-	struct wire_label label = {.kind = WIRE_LABEL_TICK};
+	bool is_skipped = !can_apply(instance, record);
 	struct dp_received *received;
 
-	/* Only leaders of 0.5.0 have stored batches, oversized records and malformed labels. */
-	if (!is_skipped && wire_label_decode(record, &label) != QR_OK)
-		label.kind = WIRE_LABEL_COMMAND;
 	received = enqueue(instance, offset, is_skipped ? (struct qr_span){0} : record->value);
 	if (received == NULL)
 		return;
-	received->label = label;
+	received->label = dp_feed_label(instance, record);
 	received->time_ns = instance->feed.received_time_ns = time_ns;
+	instance->feed.arrived_ns = received->arrived_ns;
+	if (wire_label_is_call(&received->label)
+		    ? received->label.answerer == (uint32_t)instance->mailbox.id
+		    : received->label.kind != WIRE_LABEL_DIGESTS)
+		instance->feed.needed_ns = received->arrived_ns;
 	if (is_skipped)
 		dp_instance_warn(instance, DP_SKIPPING, QR_UNSUPPORTED);
 }
@@ -85,7 +100,7 @@ static void take_command(struct dp_instance *instance, qr_offset offset,
 static void notice_silence(struct dp_feed *feed, qr_ns now_ns)
 {
 	if (reads_commands(feed) && feed->is_verified && feed->received != 0 &&
-	    now_ns > feed->heard_ns + SILENCE_NS) {
+	    now_ns > feed->heard_ns + DP_FEED_SILENCE_NS) {
 		feed->is_verified = false;
 		feed->must_restart = true;
 	}
@@ -130,7 +145,7 @@ static void on_batch(void *context, const struct dp_read_batch *batch)
 
 /* ---- the fetcher ---- */
 
-static struct dp_fetcher_config fetcher_config(const struct dp_instance_config *instance)
+struct dp_fetcher_config dp_feed_fetcher_config(const struct dp_instance_config *instance)
 {
 	struct dp_fetcher_config config = dp_fetcher_config_default();
 
@@ -144,38 +159,44 @@ static struct dp_fetcher_config fetcher_config(const struct dp_instance_config *
 	return config;
 }
 
-void dp_feed_init(struct dp_instance *instance, struct qr_arena *arena)
+struct qr_arena dp_feed_reserve(const struct dp_instance_config *config, struct qr_arena *arena)
 {
-	const struct dp_fetcher_config config = fetcher_config(&instance->config);
-	struct dp_feed *feed = &instance->feed;
+	const struct dp_fetcher_config fetcher = dp_feed_fetcher_config(config);
 	struct qr_arena measure = {0};
 
-	(void)dp_fetcher_create(&measure, NULL, &config);
-	feed->memory = (struct qr_arena){.base = qr_arena_take(arena, measure.used_bytes, 64),
-					 .size_bytes = measure.used_bytes,
-					 .fresh = true};
-	feed->inbox =
+	(void)dp_fetcher_create(&measure, NULL, &fetcher);
+	return (struct qr_arena){.base = qr_arena_take(arena, measure.used_bytes, 64),
+				 .size_bytes = measure.used_bytes,
+				 .fresh = true};
+}
+
+void dp_feed_init(struct dp_instance *instance, struct qr_arena *arena)
+{
+	instance->feed.memory = dp_feed_reserve(&instance->config, arena);
+	instance->feed.inbox =
 		dp_fifo_create(arena, (size_t)INBOX_RECORDS * instance->config.command_max_bytes);
+}
+
+void dp_feed_remove_fetcher(struct dp_fetcher *fetcher, struct dp_machine_place *place)
+{
+	if (fetcher == NULL)
+		return;
+	if (fetcher->error != QR_OK || !dp_fetcher_was_served(fetcher))
+		place->leader = dp_route_next_replica(&fetcher->route);
+	place->replicas |= fetcher->route.replicas;
+	dp_fetcher_remove(fetcher);
+	memset(fetcher, 0, sizeof(*fetcher));
 }
 
 void dp_feed_stop(struct dp_instance *instance)
 {
-	struct dp_feed *feed = &instance->feed;
-	struct dp_machine_place *place = place_of(instance);
-
-	if (feed->fetcher == NULL)
-		return;
-	if (feed->fetcher->error != QR_OK || !dp_fetcher_was_served(feed->fetcher))
-		place->leader = dp_route_next_replica(&feed->fetcher->route);
-	place->replicas |= feed->fetcher->route.replicas;
-	dp_fetcher_remove(feed->fetcher);
-	memset(feed->fetcher, 0, sizeof(*feed->fetcher));
-	feed->fetcher = NULL;
+	dp_feed_remove_fetcher(instance->feed.fetcher, place_of(instance));
+	instance->feed.fetcher = NULL;
 }
 
 static void start(struct dp_instance *instance)
 {
-	struct dp_fetcher_config config = fetcher_config(&instance->config);
+	struct dp_fetcher_config config = dp_feed_fetcher_config(&instance->config);
 	struct dp_feed *feed = &instance->feed;
 	const struct dp_machine_place *place = place_of(instance);
 	struct qr_arena memory = feed->memory;
@@ -191,6 +212,8 @@ static void start(struct dp_instance *instance)
 	config.context = instance;
 	feed->fetcher = dp_fetcher_create(&memory, instance->client, &config);
 	feed->must_restart = false;
+	if (config.follow && !feed->is_verified && instance->scanner.fetcher == NULL)
+		instance->scanner.is_verified = false; /* The rules may be further than the feed. */
 	feed->is_verified |= feed->received == 0;
 	feed->started_ns = instance->now_ns;
 	if (feed->fetcher == NULL)
@@ -206,6 +229,7 @@ void dp_feed_enter(struct dp_instance *instance, enum dp_feed_phase phase)
 	dp_fifo_clear(&feed->inbox);
 	feed->phase = phase;
 	feed->is_verified = feed->has_caught_up = false;
+	instance->has_begun = instance->is_timer_due = false;
 	feed->chunk_at = 0;
 	feed->received = phase == DP_FEED_APPLYING ? instance->applied : feed->snapshot.first;
 	if (phase == DP_FEED_PROBING)
@@ -223,7 +247,7 @@ void dp_feed_hear_leader(struct dp_instance *instance, qr_node leader)
 	/* The leader serves a record as it commits it. The others learn of the commit later. */
 	if (reads_commands(feed) && feed->fetcher != NULL && feed->is_verified &&
 	    feed->fetcher->route.target != leader &&
-	    instance->client->now_ns > feed->started_ns + SILENCE_NS)
+	    instance->client->now_ns > feed->started_ns + DP_FEED_SILENCE_NS)
 		feed->must_restart = true;
 }
 
@@ -263,6 +287,21 @@ static void take_error(struct dp_instance *instance, enum qr_error error)
 	}
 }
 
+/** While only callers of other instances wait, fewer and larger reads spare the leader. */
+static bool may_rest(struct dp_instance *instance)
+{
+	struct dp_feed *feed = &instance->feed;
+
+	if (instance->answered < instance->submitted ||
+	    instance->syncs.answered < instance->syncs.count ||
+	    instance->answers.syncs.answered < instance->answers.syncs.count ||
+	    dp_instance_is_elected(instance))
+		feed->needed_ns = instance->now_ns;
+	return reads_commands(feed) && feed->received >= feed->end &&
+	       instance->now_ns > feed->needed_ns + REST_NS &&
+	       !dp_instance_await(instance, feed->arrived_ns + REST_NS);
+}
+
 void dp_feed_turn(struct dp_instance *instance)
 {
 	struct dp_feed *feed = &instance->feed;
@@ -273,6 +312,8 @@ void dp_feed_turn(struct dp_instance *instance)
 		dp_loader_search(instance);
 		return;
 	}
+	if (!reads_commands(feed) && feed->snapshot.id == 0)
+		return; /* The initial state is in memory. */
 	notice_silence(feed, instance->now_ns);
 	if (fetcher != NULL && !feed->must_restart &&
 	    fetcher->known_end < fetcher->config.known_end)
@@ -286,10 +327,10 @@ void dp_feed_turn(struct dp_instance *instance)
 			start(instance);
 	} else {
 		feed->heard_ns = qr_later(feed->heard_ns, fetcher->heard_ns);
-		if (fetcher->paused != (is_full && feed->is_verified))
-			dp_fetcher_pause(fetcher, !fetcher->paused);
 		if (reads_commands(feed))
 			feed->end = qr_later(feed->end, fetcher->committed);
+		if (fetcher->paused != ((may_rest(instance) || is_full) && feed->is_verified))
+			dp_fetcher_pause(fetcher, !fetcher->paused);
 		feed->has_caught_up |= dp_fetcher_was_served(fetcher) &&
 				       dp_feed_has_applied(instance, fetcher->committed);
 		if (feed->has_caught_up)

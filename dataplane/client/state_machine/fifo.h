@@ -10,6 +10,8 @@
 #include "consensus/base/arena.h"
 #include "consensus/base/assert.h"
 
+#include <string.h>
+
 struct dp_fifo {
 	uint64_t *words; /* each entry follows a word with its size in words; 0: go to the start */
 	uint64_t capacity;
@@ -65,6 +67,20 @@ static inline void *dp_fifo_step(const struct dp_fifo *fifo, uint64_t *position)
 	*position += fifo->words[at];
 	QR_ASSERT(*position <= fifo->tail);
 	return &fifo->words[at + 1];
+}
+
+/** Push all entries of a queue into another one, which must have room. */
+static inline void dp_fifo_copy(struct dp_fifo *to, const struct dp_fifo *from)
+{
+	uint64_t position = from->head;
+
+	for (const uint64_t *entry; (entry = dp_fifo_step(from, &position)) != NULL;) {
+		size_t size_bytes = (entry[-1] - 1) * 8;
+		void *copy = dp_fifo_push(to, size_bytes);
+
+		QR_ASSERT(copy != NULL);
+		memcpy(copy, entry, size_bytes);
+	}
 }
 
 /** The oldest entry, or NULL. */

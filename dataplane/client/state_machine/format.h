@@ -9,7 +9,12 @@
 
 #define DP_COMMAND_OVERHEAD_BYTES 64u /* covers the label and its framing */
 
-enum dp_machine_partition { DP_ELECTION, DP_COMMANDS, DP_SNAPSHOTS, DP_MACHINE_PARTITIONS };
+enum dp_machine_partition {
+	DP_ELECTION,
+	DP_COMMANDS = WIRE_MACHINE_COMMANDS,
+	DP_SNAPSHOTS = WIRE_MACHINE_SNAPSHOTS,
+	DP_MACHINE_PARTITIONS
+};
 
 /** A complete snapshot. For none, all fields but `first` are zero. */
 struct dp_snapshot {

@@ -9,8 +9,9 @@
 #include "consensus/base/assert.h"
 
 #define NO_REPLY UINT32_MAX
-#define USES_DIGESTS 1u /* a flag */
-#define HAS_DIGEST 2u	/* a flag: the digest follows the flags */
+#define IS_REFUSAL (1u << 31) /* in the size of a reply */
+#define USES_DIGESTS 1u	      /* a flag */
+#define HAS_DIGEST 2u	      /* a flag: the digest follows the flags */
 /* Version 1 begins with its size, which is at least this. Later ones begin with their number. */
 #define V1_EMPTY_BYTES 24u
 #define V1_ROW_BYTES 28u
@@ -22,6 +23,14 @@ static bool is_complete(const struct dp_head *head)
 
 /* ---- writing ---- */
 
+/** Version 1 cannot mark a refusal, so it loses that reply. */
+static struct qr_span stored_reply(uint32_t version, const struct dp_senders *senders,
+				   const struct dp_sender_row *row)
+{
+	return version == 1 && row->is_refusal ? (struct qr_span){0}
+					       : dp_senders_reply(senders, row);
+}
+
 static uint32_t v1_size_bytes(const struct dp_senders *senders)
 {
 	const struct dp_sender_generation *generations[] = {&senders->older, &senders->newer};
@@ -30,9 +39,8 @@ static uint32_t v1_size_bytes(const struct dp_senders *senders)
 	for (size_t g = 0; g < 2; g++) {
 		QR_ASSERT(generations[g]->count <= senders->config.count_min);
 		for (uint32_t r = 0; r < generations[g]->count; r++) {
-			size_bytes +=
-				V1_ROW_BYTES +
-				dp_senders_reply(senders, &generations[g]->rows[r]).size_bytes;
+			size_bytes += V1_ROW_BYTES +
+				      stored_reply(1, senders, &generations[g]->rows[r]).size_bytes;
 		}
 	}
 	return (uint32_t)size_bytes;
@@ -51,6 +59,7 @@ static void write_fields(struct dp_head *head, const struct dp_senders *senders,
 					     (head->digest.is_known ? HAS_DIGEST : 0));
 		if (head->digest.is_known)
 			qr_write_u64(writer, head->digest.value);
+		dp_rules_write(head->rules, writer);
 	}
 	head->has_begun = true;
 }
@@ -65,13 +74,15 @@ static void write_row(struct dp_head *head, const struct dp_senders *senders,
 
 	QR_ASSERT(head->rows_left <= generation->count);
 	row = &generation->rows[generation->count - head->rows_left--];
-	reply = dp_senders_reply(senders, row);
+	reply = stored_reply(head->version, senders, row);
 	qr_write_u64(writer, row->id.words[0]);
 	qr_write_u64(writer, row->id.words[1]);
 	qr_write_u64(writer, row->sequence);
 	if (head->version != 1)
 		qr_write_u32(writer, row->checksum);
-	qr_write_u32(writer, reply.data != NULL ? row->reply_bytes : NO_REPLY);
+	qr_write_u32(writer, reply.data != NULL
+				     ? row->reply_bytes | (row->is_refusal ? IS_REFUSAL : 0)
+				     : NO_REPLY);
 	if (reply.data != NULL)
 		qr_write_bytes(writer, reply.data, reply.size_bytes);
 }
@@ -105,7 +116,9 @@ static enum qr_error read_fields(struct dp_head *head, struct dp_senders *sender
 				 struct qr_reader *reader)
 {
 	uint32_t first = qr_read_u32(reader);
-	struct dp_head fields = {.version = first >= V1_EMPTY_BYTES ? 1 : first, .has_begun = true};
+	struct dp_head fields = {.rules = head->rules,
+				 .version = first >= V1_EMPTY_BYTES ? 1 : first,
+				 .has_begun = true};
 	uint64_t older_until_ns = 0;
 	uint32_t flags = 0;
 
@@ -119,6 +132,11 @@ static enum qr_error read_fields(struct dp_head *head, struct dp_senders *sender
 	}
 	if ((flags & HAS_DIGEST) != 0)
 		fields.digest = (struct dp_state_digest){true, qr_read_u64(reader)};
+	if (fields.version == 1) {
+		dp_rules_clear(head->rules);
+	} else if (dp_rules_read(head->rules, reader) == QR_UNSUPPORTED) {
+		return QR_UNSUPPORTED;
+	}
 	if (reader->failed)
 		return QR_AGAIN;
 	if ((flags & ~(USES_DIGESTS | HAS_DIGEST)) != 0 ||
@@ -159,8 +177,11 @@ static enum qr_error read_row(struct dp_head *head, struct dp_senders *senders,
 	if (head->version != 1)
 		stored.checksum = qr_read_u32(reader);
 	reply.size_bytes = qr_read_u32(reader);
-	if (reply.size_bytes != NO_REPLY)
+	if (reply.size_bytes != NO_REPLY) {
+		stored.is_refusal = head->version != 1 && (reply.size_bytes & IS_REFUSAL) != 0;
+		reply.size_bytes -= stored.is_refusal ? IS_REFUSAL : 0;
 		reply.data = qr_read_bytes(reader, reply.size_bytes);
+	}
 	if (reader->failed)
 		return QR_AGAIN;
 	row = dp_senders_put(senders, stored.id);

@@ -6,6 +6,7 @@
 #ifndef DP_CLIENT_STATE_MACHINE_HEAD_H
 #define DP_CLIENT_STATE_MACHINE_HEAD_H
 
+#include "dataplane/client/state_machine/rules.h"
 #include "dataplane/client/state_machine/senders.h"
 
 #define DP_HEAD_ROW_BYTES 32u /* a sender's row, without its reply */
@@ -16,9 +17,10 @@ struct dp_state_digest {
 	uint64_t value;
 };
 
-/** A head's fixed fields, and the progress of its writer or reader, which begins as zeros. */
+/** A head's fixed fields, and the progress of its writer or reader, which begins at zero. */
 struct dp_head {
-	uint32_t version; /* of the machine: 1 or 2 */
+	struct dp_rules *rules; /* that version 2 writes or replaces, with its first fields */
+	uint32_t version;	/* of the machine: 1 or 2 */
 	uint64_t time_ns;
 	uint64_t timer_ns;
 	bool uses_digests;	       /* Version 1 does not store this, */

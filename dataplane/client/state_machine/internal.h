@@ -44,6 +44,23 @@ static inline bool dp_instance_is_sound(const struct dp_instance *instance)
 	return instance->feed.phase == DP_FEED_APPLYING && instance->feed.is_verified;
 }
 
+/** True while the instance waits for a decision. Its state may then be wrong. */
+static inline bool dp_instance_is_paused(const struct dp_instance *instance)
+{
+	return instance->pause.failed != DP_NO_STEP || instance->pause.vote.step != DP_NO_STEP;
+}
+
+/** True if the instance may take the next step, or save. */
+static inline bool dp_instance_may_apply(const struct dp_instance *instance)
+{
+	const struct dp_scanner *scanner = &instance->scanner;
+
+	return !dp_instance_is_paused(instance) && !instance->feed.must_reload &&
+	       (!instance->attendance.is_required ||
+		(instance->attendance.is_member &&
+		 (scanner->next <= instance->applied + 1 || scanner->is_verified)));
+}
+
 /** True if the machine uses digests and this program has given none, so its code may differ. */
 static inline bool dp_instance_lacks_digests(const struct dp_instance *instance)
 {
@@ -55,6 +72,8 @@ static inline bool dp_instance_lacks_digests(const struct dp_instance *instance)
 void dp_instance_end(struct dp_instance *instance, enum dp_activity activity, enum qr_error error);
 /** Report an error that may pass. One that cannot pass ends the instance. */
 void dp_instance_warn(struct dp_instance *instance, enum dp_activity activity, enum qr_error error);
+/** Returns false, and ends the instance, unless its program supports this version. */
+bool dp_instance_check_version(struct dp_instance *instance, uint32_t version);
 /** Give all pending commands and confirmed syncs this error. */
 void dp_instance_fail_pending(struct dp_instance *instance, enum dp_activity activity,
 			      enum qr_error error);
@@ -71,6 +90,8 @@ QR_MUST_USE enum qr_error dp_inquiry_cursor(struct dp_inquiry *inquiry,
 QR_MUST_USE enum qr_error dp_inquiry_tail(struct dp_inquiry *inquiry, enum wire_campaign_op op);
 QR_MUST_USE enum qr_error dp_inquiry_trim(struct dp_inquiry *inquiry,
 					  enum dp_machine_partition partition, qr_offset before);
+/** Find the first command with this append time or a later one. */
+QR_MUST_USE enum qr_error dp_inquiry_time(struct dp_inquiry *inquiry, uint64_t time_ns);
 void dp_inquiry_cancel(struct dp_inquiry *inquiry);
 
 static inline bool dp_inquiry_is_open(const struct dp_inquiry *inquiry)
@@ -78,16 +99,24 @@ static inline bool dp_inquiry_is_open(const struct dp_inquiry *inquiry)
 	return inquiry->is_asking || inquiry->has_answer;
 }
 
-void dp_appender_init(struct dp_appender *appender, struct qr_arena *arena,
-		      const struct dp_instance_config *config);
-/** `config` has only the fence and the callback. Returns false if the client has no room. */
-bool dp_appender_open(struct dp_appender *appender, struct dp_instance *instance,
-		      enum dp_machine_partition partition, struct dp_producer_config config);
-void dp_appender_close(struct dp_appender *appender, struct dp_machine_place *place);
-/** The most bytes of a value. That is very few until an open session has told the nodes' limit. */
-uint32_t dp_appender_room_bytes(const struct dp_appender *appender, uint32_t log_max_bytes);
+/** One TAIL confirms all syncs that came before it was asked. */
+void dp_syncs_confirm(struct dp_syncs *syncs);
+/** True if the oldest sync has failed, or may read the state now. */
+bool dp_syncs_is_due(const struct dp_instance *instance, const struct dp_syncs *syncs);
 
 /* feed.c */
+#define DP_FEED_SILENCE_NS (1000 * QR_MS) /* A recovery keeps the nodes silent for longer. */
+struct dp_fetcher_config dp_feed_fetcher_config(const struct dp_instance_config *instance);
+/** Take the memory for a fetcher. */
+struct qr_arena dp_feed_reserve(const struct dp_instance_config *config, struct qr_arena *arena);
+/** Remove a fetcher, and clear its memory for the next one. */
+void dp_feed_remove_fetcher(struct dp_fetcher *fetcher, struct dp_machine_place *place);
+/**
+ * The label by which a stored record counts. A record that cannot apply counts as a tick.
+ * @param record  NULL for the last offset of an opaque batch.
+ */
+struct wire_label dp_feed_label(const struct dp_instance *instance,
+				const struct wire_record *record);
 void dp_feed_init(struct dp_instance *instance, struct qr_arena *arena);
 void dp_feed_turn(struct dp_instance *instance);
 /** Stop fetching, empty the inbox, and begin that phase. */
@@ -101,29 +130,83 @@ void dp_feed_hear_leader(struct dp_instance *instance, qr_node leader);
 /* loader.c */
 /** A turn in the phases OPENING and CHOOSING. */
 void dp_loader_search(struct dp_instance *instance);
+/** False for a missing snapshot, and for the latest two that the instance has rejected. */
+bool dp_loader_can_read(const struct dp_feed *feed, const struct dp_snapshot *snapshot);
 /** The snapshot that is being read is trimmed, taken back by a recovery, or of no use. */
 void dp_loader_reject(struct dp_instance *instance);
 /** Take up to `max_bytes` of the snapshot, borrowed until the next call. Errors: QR_AGAIN. */
-QR_MUST_USE enum qr_error dp_loader_take(struct dp_feed *feed, size_t max_bytes,
+QR_MUST_USE enum qr_error dp_loader_take(struct dp_instance *instance, size_t max_bytes,
 					 struct qr_span *ret_bytes);
 /** Finish the program's load, or advance to the next one. Returns true if the event is LOAD. */
 bool dp_loader_next(struct dp_instance *instance);
 
+/* initial.c */
+/** Returns true if the event is now SAVE, for the initial state. */
+bool dp_initial_begin(struct dp_instance *instance);
+/** As dp_instance_save. */
+QR_MUST_USE enum qr_error dp_initial_save(struct dp_initial *initial, struct qr_span *bytes);
+
+/* steps.c */
+/** Advance through the inbox to the next event. Returns false if there is none. */
+bool dp_steps_next(struct dp_instance *instance);
+/** Finish the event of a step, or DUPLICATE. */
+void dp_steps_finish(struct dp_instance *instance);
+/** The first step that the present state lacks entirely. */
+uint64_t dp_steps_bound(const struct dp_instance *instance);
+
+/* scanner.c */
+void dp_scanner_turn(struct dp_instance *instance);
+void dp_scanner_stop(struct dp_instance *instance);
+
 /* control.c */
-/** Append the record that begins version 2, if the machine needs it and the cluster allows it. */
-void dp_control_turn(struct dp_instance *instance);
-/** Apply a control record. One of a later release ends the instance. */
-void dp_control_apply(struct dp_instance *instance, struct qr_span value);
+/** Let the rules take the next record that they lack, and act on their decisions. */
+void dp_control_take(struct dp_instance *instance, const struct dp_received *record,
+		     struct qr_span value);
+/** The rules have been loaded, as of the instance's offset. */
+void dp_control_restart(struct dp_instance *instance);
+
+/** An entry of the queues `skips` and `switches`. */
+struct dp_decided {
+	uint64_t step;
+	uint32_t version;
+	char cause[];
+};
+
+/* attendance.c */
+void dp_attendance_on_page(void *context, uint64_t first, const struct dp_answer *answer);
+void dp_attendance_turn(struct dp_instance *instance);
+/** Take no further step before a new JOIN has returned. */
+void dp_attendance_suspend(struct dp_instance *instance);
+/** True if a leaving instance has told the log and the leader. */
+bool dp_attendance_has_left(const struct dp_instance *instance);
+
+/* answers.c */
+void dp_answers_init(struct dp_instance *instance, struct qr_arena *arena);
+void dp_answers_on_letter(void *context, const struct wire_letter *letter);
+/** Replace the present event's result. Errors: QR_TOO_LARGE, which is then the result. */
+enum qr_error dp_answers_set(struct dp_answers *answers, enum qr_error status,
+			     struct qr_span bytes);
+/** Keep that result for the record's caller, and send it if the caller has chosen this instance. */
+void dp_answers_finish_call(struct dp_instance *instance, const struct dp_received *record);
+/** Returns true if the event is now QUERY. */
+bool dp_answers_next_query(struct dp_instance *instance);
+void dp_answers_finish_query(struct dp_instance *instance);
 
 /* duties.c */
 void dp_duties_turn(struct dp_instance *instance);
 /** Learn the cluster's time from a record. */
 void dp_duties_note_time(struct dp_instance *instance, const struct dp_received *record);
-/** Compare own digests with those of a record. A difference ends the instance. */
-void dp_duties_check_digests(struct dp_instance *instance, struct qr_span digests);
+/** Compare own digests with those of a record. A difference pauses or ends the instance. */
+void dp_duties_check_digests(struct dp_instance *instance, const struct dp_received *record);
+/** True if the instance still has that digest as its own. */
+bool dp_duties_has_digest(const struct dp_instance *instance, struct dp_vote vote);
 
 /* outbox.c */
 void dp_outbox_turn(struct dp_instance *instance);
+/** Drop the outputs of the present step. */
+void dp_outbox_take_back(struct dp_instance *instance);
+/** Drop all outputs, and free their memory. */
+void dp_outbox_clear(struct dp_instance *instance);
 /** True if the outbox can take the outputs of another record. */
 bool dp_outbox_has_room(const struct dp_instance *instance);
 /** True if outputs of records before this offset may be unpublished. */
@@ -145,7 +228,7 @@ enum dp_saver_job dp_sweeper_choose(struct dp_instance *instance);
 void dp_sweeper_begin(struct dp_instance *instance);
 /** A turn in the phase COPYING. */
 void dp_sweeper_copy(struct dp_instance *instance);
-/** The catalog that ends DP_JOB_MOVE or DP_JOB_CLEAR. */
+/** The catalog that ends any job but DP_JOB_SAVE. */
 struct dp_catalog dp_sweeper_catalog(const struct dp_saver *saver);
 
 #endif

@@ -5,11 +5,9 @@
  * A session stores its records once and in order. A command's label has the session's `author` plus
  * the command's ticket. When a session fails, its successor has another author.
  */
-#include "consensus/base/log_settings.h"
 #include "dataplane/client/state_machine/internal.h"
 
 #define WARN_AGAIN_NS (30000 * QR_MS)
-#define BUFFER_RECORDS 3u /* of the largest size */
 
 /* ---- errors ---- */
 
@@ -23,10 +21,11 @@ void dp_instance_end(struct dp_instance *instance, enum dp_activity activity, en
 
 void dp_instance_warn(struct dp_instance *instance, enum dp_activity activity, enum qr_error error)
 {
-	bool is_vital = activity <= DP_LOADING || activity == DP_ELECTING;
+	bool is_vital = activity <= DP_CHECKING_IN || activity == DP_ELECTING;
 
 	if ((error == QR_UNKNOWN_GROUP && activity != DP_PUBLISHING) ||
 	    (is_vital && activity != DP_SKIPPING &&
+	     (activity != DP_CHECKING_IN || error == QR_DENIED) &&
 	     (error == QR_DENIED || error == QR_UNSUPPORTED || error == QR_VERSION ||
 	      error == QR_TOO_LARGE))) {
 		dp_instance_end(instance, activity, error);
@@ -39,6 +38,16 @@ void dp_instance_warn(struct dp_instance *instance, enum dp_activity activity, e
 	}
 }
 
+bool dp_instance_check_version(struct dp_instance *instance, uint32_t version)
+{
+	if (instance->config.is_observer ||
+	    (version >= instance->config.version_min && version <= instance->config.version_max))
+		return true;
+	instance->program_version = version; /* for the message */
+	dp_instance_end(instance, DP_SWITCHING, QR_UNSUPPORTED);
+	return false;
+}
+
 void dp_instance_fail_pending(struct dp_instance *instance, enum dp_activity activity,
 			      enum qr_error error)
 {
@@ -46,11 +55,12 @@ void dp_instance_fail_pending(struct dp_instance *instance, enum dp_activity act
 	instance->author = qr_prng_next(&instance->client->prng) | 1;
 	instance->failed = instance->submitted;
 	instance->failure = (struct dp_trouble){error, activity, instance->applied};
-	instance->is_ticking = instance->is_upgrading = false;
+	instance->is_ticking = instance->attendance.is_appending = instance->attendance.has_left =
+		false;
 	instance->digests_sent = 0;
-	if (activity != DP_LOADING && instance->syncs_answered < instance->syncs_confirmed) {
-		instance->sync_error = error;
-		instance->sync_activity = activity;
+	if (activity != DP_LOADING && instance->syncs.answered < instance->syncs.confirmed) {
+		instance->syncs.error = error;
+		instance->syncs.activity = activity;
 	}
 }
 
@@ -67,14 +77,19 @@ static void on_answer(void *context, const struct dp_answer *answer)
 	inquiry->from = answer->from;
 	if (answer->error != QR_OK)
 		return;
+	if (answer->type == WIRE_RECORDS) { /* from any replica */
+		inquiry->end = answer->found.offset;
+		return;
+	}
 	if (inquiry->partition == DP_COMMANDS)
 		dp_feed_hear_leader(inquiry->instance, answer->from);
 	inquiry->instance->config.places[inquiry->partition].leader = answer->from;
 	inquiry->instance->config.places[inquiry->partition].replicas |= qr_nodes_of(answer->from);
 	if (answer->type == WIRE_CURSOR_REPLY) {
 		inquiry->reply = answer->cursor;
-		if (answer->cursor.level != 0)
-			inquiry->instance->cluster_level = answer->cursor.level;
+		/* A control record ends instances of 0.5.0, so it needs the confirmation. */
+		inquiry->instance->attendance.is_required |=
+			answer->cursor.level >= WIRE_LEVEL_0_6_0;
 	} else if (answer->type == WIRE_TAIL_REPLY) {
 		inquiry->end = answer->tail.end;
 		inquiry->knows_elections = answer->tail.holder.is_present;
@@ -149,102 +164,99 @@ enum qr_error dp_inquiry_trim(struct dp_inquiry *inquiry, enum dp_machine_partit
 	return take_answer(inquiry);
 }
 
+enum qr_error dp_inquiry_time(struct dp_inquiry *inquiry, uint64_t time_ns)
+{
+	if (!dp_inquiry_is_open(inquiry)) {
+		struct dp_question question = question_for(inquiry, DP_COMMANDS);
+
+		question.time_ns = time_ns;
+		inquiry->is_asking =
+			dp_client_ask_time(inquiry->instance->client, &question) == QR_OK;
+	}
+	return take_answer(inquiry);
+}
+
 void dp_inquiry_cancel(struct dp_inquiry *inquiry)
 {
 	dp_client_cancel(inquiry->instance->client, inquiry);
 	inquiry->is_asking = inquiry->has_answer = false;
 }
 
-/* ---- appends ---- */
+/* ---- syncs ---- */
 
-static uint32_t buffer_bytes(const struct dp_instance_config *config)
+void dp_syncs_confirm(struct dp_syncs *syncs)
 {
-	return BUFFER_RECORDS * config->command_max_bytes;
-}
+	enum qr_error error;
 
-void dp_appender_init(struct dp_appender *appender, struct qr_arena *arena,
-		      const struct dp_instance_config *config)
-{
-	appender->producer = qr_arena_take(arena, sizeof(*appender->producer), 64);
-	appender->ring = qr_arena_take(arena, buffer_bytes(config), 64);
-}
-
-bool dp_appender_open(struct dp_appender *appender, struct dp_instance *instance,
-		      enum dp_machine_partition partition, struct dp_producer_config config)
-{
-	const struct dp_machine_place *place = &instance->config.places[partition];
-
-	QR_ASSERT(!appender->is_open);
-	config.group = place->group;
-	config.replicas = place->replicas;
-	config.leader = place->leader;
-	config.buffer_bytes = buffer_bytes(&instance->config);
-	config.window_chunks = WIRE_WINDOW_CHUNKS;
-	config.shares_path = true;
-	config.record_max_bytes = instance->config.command_max_bytes;
-	config.timeout_ns = instance->config.candidacy.timeout_ns;
-	config.context = instance;
-	appender->is_open =
-		dp_producer_init(appender->producer, appender->ring, instance->client, &config);
-	return appender->is_open;
-}
-
-void dp_appender_close(struct dp_appender *appender, struct dp_machine_place *place)
-{
-	if (!appender->is_open)
+	if (syncs->answered < syncs->confirmed || syncs->confirmed == syncs->count)
 		return;
-	place->leader = dp_producer_leader(appender->producer);
-	place->replicas |= qr_nodes_of(place->leader);
-	dp_producer_remove(appender->producer);
-	appender->is_open = false;
+	if (!dp_inquiry_is_open(&syncs->tail))
+		syncs->asked = syncs->count;
+	error = dp_inquiry_tail(&syncs->tail, WIRE_CAMPAIGN_NONE);
+	if (error == QR_AGAIN)
+		return;
+	syncs->confirmed = syncs->asked;
+	syncs->end = syncs->tail.end;
+	syncs->error = error;
+	syncs->activity = DP_SYNCING;
 }
 
-uint32_t dp_appender_room_bytes(const struct dp_appender *appender, uint32_t log_max_bytes)
+bool dp_syncs_is_due(const struct dp_instance *instance, const struct dp_syncs *syncs)
 {
-	uint64_t limit_bytes = 0;
-
-	if (appender->is_open && dp_producer_is_open(appender->producer)) {
-		dp_producer_allow(appender->producer, log_max_bytes);
-		limit_bytes =
-			qr_record_limit(log_max_bytes, appender->producer->config.record_max_bytes);
-		limit_bytes = qr_earlier(limit_bytes, appender->producer->config.record_max_bytes);
-	}
-	return (uint32_t)qr_later(limit_bytes, 2 * (uint64_t)DP_COMMAND_OVERHEAD_BYTES) -
-	       DP_COMMAND_OVERHEAD_BYTES;
+	return syncs->answered < syncs->confirmed &&
+	       (syncs->error != QR_OK ||
+		(dp_feed_has_applied(instance, syncs->end) && !dp_instance_is_paused(instance) &&
+		 !instance->feed.must_reload));
 }
+
+/* ---- appends ---- */
 
 static void on_done(void *context, uint64_t sequence, uint32_t count, qr_offset offset,
 		    enum qr_error error)
 {
 	struct dp_instance *instance = context;
+	struct dp_attendance *attendance = &instance->attendance;
 
-	(void)sequence, (void)count, (void)offset;
-	if (error == QR_OK)
-		dp_feed_hear_leader(instance, dp_producer_leader(instance->appender.producer));
+	if (error != QR_OK)
+		return;
+	dp_feed_hear_leader(instance, dp_producer_leader(instance->appender.producer));
+	if (attendance->is_appending && attendance->sequence - sequence < count) {
+		attendance->is_appending = false;
+		attendance->stored = offset + (attendance->sequence - sequence) + 1;
+	}
 }
 
 enum qr_error dp_instance_append(struct dp_instance *instance, struct wire_label label,
 				 struct qr_span value)
 {
-	struct dp_appender *appender = &instance->appender;
-	uint8_t bytes[WIRE_LABEL_MAX_BYTES];
-	struct wire_record_header header = {
-		{(const uint8_t *)WIRE_LABEL_NAME, strlen(WIRE_LABEL_NAME)}, {0}};
-	const struct wire_record record = {.value = value, .header_count = 1, .headers = &header};
-	uint64_t sequence;
-	enum qr_error error;
+	const struct dp_producer_config config = {.on_done = on_done, .context = instance};
 
-	if (!appender->is_open &&
-	    !dp_appender_open(appender, instance, DP_COMMANDS,
-			      (struct dp_producer_config){.on_done = on_done}))
+	if (!instance->appender.is_open &&
+	    !dp_appender_open(&instance->appender, &instance->config.places[DP_COMMANDS], config))
 		return QR_AGAIN;
-	/* A record that the nodes refuse would end the session, with all other pending commands. */
-	if (value.size_bytes > dp_appender_room_bytes(appender, instance->log_max_bytes))
-		return dp_producer_is_open(appender->producer) ? QR_TOO_LARGE : QR_AGAIN;
-	if (label.kind >= WIRE_LABEL_TICK)
-		label.author = instance->author;
-	header.value = wire_label_encode(&label, bytes);
-	error = dp_producer_append_record(appender->producer, &record, &sequence);
-	/* The next turn replaces a producer that has ended. */
-	return dp_producer_error(appender->producer) != QR_OK ? QR_AGAIN : error;
+	if (label.kind >= WIRE_LABEL_TICK) {
+		label.author =
+			label.kind == WIRE_LABEL_TICK ? instance->author : instance->mailbox.id;
+	}
+	return dp_appender_append(&instance->appender, instance->log_max_bytes, &label, value);
+}
+
+enum qr_error dp_instance_append_control(struct dp_instance *instance,
+					 const struct dp_control *control)
+{
+	uint8_t bytes[WIRE_CONTROL_FIELDS_BYTES + WIRE_CONTROL_REST_BYTES];
+	const struct wire_label label = {.kind = WIRE_LABEL_CONTROL};
+	struct dp_control bare = *control;
+	enum qr_error error =
+		dp_instance_append(instance, label, dp_control_encode(control, bytes));
+
+	/* In a log with a very low limit for records, the roll or the failure's text must go. */
+	bare.rest.size_bytes = 0;
+	if (error == QR_TOO_LARGE)
+		error = dp_instance_append(instance, label, dp_control_encode(&bare, bytes));
+	if (error == QR_OK) {
+		instance->attendance.is_appending = true;
+		instance->attendance.sequence = instance->appender.producer->next_sequence - 1;
+	}
+	return error;
 }

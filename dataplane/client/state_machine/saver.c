@@ -73,6 +73,19 @@ static void fail(struct dp_instance *instance, enum dp_activity activity, enum q
 	}
 }
 
+/** The next round follows at once if it can free space, because other logs may need that. */
+static void lack_space(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+
+	fail(instance, DP_SAVING, QR_NO_SPACE);
+	saver->lacks_space = true;
+	if (dp_sweeper_choose(instance) == DP_JOB_SHED) {
+		saver->is_requested = true;
+		saver->retry_ns = instance->now_ns;
+	}
+}
+
 /* ---- deciding ---- */
 
 /** True if the commands since the latest snapshot are `factor` times what calls for a new one. */
@@ -103,11 +116,14 @@ static bool wants_snapshot(const struct dp_instance *instance)
 	const struct dp_saver *saver = &instance->saver;
 
 	if (instance->applied <= saver->catalog.latest.offset || instance->is_leaving ||
-	    saver->is_with_program || !instance->feed.has_caught_up)
+	    saver->is_with_program || !instance->feed.has_caught_up ||
+	    dp_instance_is_paused(instance) || instance->config.is_observer)
 		return false;
 	return (saver->is_requested && is_trusted(instance)) ||
 	       (saves_unasked(instance) &&
-		is_due(instance, dp_instance_is_elected(instance) ? 2 : 1));
+		(is_due(instance, dp_instance_is_elected(instance) ? 2 : 1) ||
+		 (saver->catalog.latest.offset < saver->wanted &&
+		  saver->wanted <= instance->applied)));
 }
 
 /** Say why this instance does not save, if it was asked to, or if no other instance does. */
@@ -147,17 +163,25 @@ static void begin_job(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
 	const struct dp_producer_config config = {.fence = {WIRE_FENCING_HOLD, saver->epoch},
-						  .on_done = on_done};
+						  .on_done = on_done,
+						  .context = instance};
 
 	saver->job = dp_sweeper_choose(instance);
 	saver->step_ns = instance->now_ns;
-	if (saver->job == DP_JOB_CLEAR) {
-		saver->snapshot = (struct dp_snapshot){.first = saver->candidate.end};
+	saver->lacks_space = saver->is_dated = false;
+	if (saver->job >= DP_JOB_CLEAR) {
+		saver->snapshot = saver->job == DP_JOB_SHED
+					  ? saver->catalog.latest
+					  : (struct dp_snapshot){.first = saver->candidate.end};
 		saver->phase = DP_SAVER_LISTING;
-	} else if (dp_appender_open(&saver->appender, instance, DP_SNAPSHOTS, config)) {
+	} else if (dp_appender_open(&saver->appender, &instance->config.places[DP_SNAPSHOTS],
+				    config)) {
 		saver->snapshot =
 			(struct dp_snapshot){.id = qr_prng_next(&instance->client->prng) | 1};
 		saver->staged_at = saver->staged_end = 0;
+		saver->burst_count = 1;
+		saver->burst_end = 0;
+		saver->quickest_ns = DP_NEVER;
 		saver->is_torn = false;
 		saver->phase = DP_SAVER_READY;
 	} else {
@@ -177,8 +201,7 @@ static void decide(struct dp_instance *instance)
 		if (!(is_idle ? wants_lease(instance) &&
 					dp_instance_await(instance, saver->retry_ns)
 			      : saver->epoch != 0 || instance->is_leaving) &&
-		    (instance->applied <= saver->catalog.latest.offset ||
-		     !dp_instance_await(instance, saver->look_ns)))
+		    !dp_instance_await(instance, saver->look_ns))
 			return;
 	}
 	error = dp_inquiry_cursor(&saver->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR,
@@ -188,10 +211,16 @@ static void decide(struct dp_instance *instance)
 	saver->look_ns = instance->now_ns + LOOK_NS;
 	if (error == QR_OK)
 		error = dp_catalog_decode(&saver->inquiry.reply.cursor.note, &saver->catalog);
+	if (error == QR_OK && saver->catalog.latest.offset < instance->feed.base &&
+	    saver->inquiry.reply.applied > instance->feed.base_index &&
+	    !instance->config.is_observer)
+		dp_instance_end(instance, DP_LOADING, QR_CONFLICT);
 	saver->is_requested &=
 		instance->applied > saver->catalog.latest.offset || !instance->feed.has_caught_up;
 	saver->must_fence &= saver->epoch == 0;
-	if (error == QR_OK)
+	if (saver->catalog.latest.offset >= saver->wanted)
+		saver->wanted = 0; /* An operator may reject that snapshot. */
+	if (error == QR_OK && !instance->config.is_observer)
 		warn_if_unable(instance);
 	if (error != QR_OK) {
 		saver->retry_ns = saver->look_ns;
@@ -207,6 +236,37 @@ static void decide(struct dp_instance *instance)
 }
 
 /* ---- writing ---- */
+
+/**
+ * While commands apply beside a save, they would queue behind its chunks. So those leave in bursts
+ * that take at most twice the quickest one's time, with pauses, while they outpace the commands.
+ */
+static bool may_append(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	qr_ns taken_ns = instance->now_ns - saver->burst_ns;
+
+	if (saver->job != DP_JOB_SAVE || instance->applied == saver->snapshot.offset ||
+	    instance->now_ns > instance->feed.arrived_ns + LOOK_NS ||
+	    saver->snapshot.size_bytes < 2 * (instance->volume - saver->snapshot.volume) ||
+	    saver->snapshot.count < saver->burst_end)
+		return true;
+	if (dp_producer_pending(saver->appender.producer) != 0)
+		return false;
+	if (saver->burst_end == saver->snapshot.count && saver->burst_end != 0) {
+		saver->burst_end = 0;
+		saver->burst_ns = instance->now_ns + 2 * qr_earlier(taken_ns, LOOK_NS);
+		saver->quickest_ns = qr_earlier(saver->quickest_ns, taken_ns);
+		saver->burst_count = taken_ns <= 2 * saver->quickest_ns
+					     ? saver->burst_count + 1
+					     : (saver->burst_count + 1) / 2;
+	}
+	if (!dp_instance_await(instance, saver->burst_ns))
+		return false;
+	saver->burst_ns = instance->now_ns;
+	saver->burst_end = saver->snapshot.count + saver->burst_count;
+	return true;
+}
 
 uint32_t dp_saver_make_room(struct dp_instance *instance)
 {
@@ -226,8 +286,8 @@ uint32_t dp_saver_make_room(struct dp_instance *instance)
 			.has_key = true};
 		uint64_t sequence;
 
-		if (dp_producer_append_record(saver->appender.producer, &record, &sequence) !=
-		    QR_OK)
+		if (!may_append(instance) || dp_producer_append_record(saver->appender.producer,
+								       &record, &sequence) != QR_OK)
 			return 0;
 		QR_ASSERT(sequence == saver->snapshot.count);
 		saver->snapshot.count++;
@@ -247,7 +307,8 @@ static void begin_head(struct dp_instance *instance)
 
 	saver->snapshot.offset = instance->applied;
 	saver->snapshot.volume = instance->volume;
-	saver->head = (struct dp_head){.version = instance->version,
+	saver->head = (struct dp_head){.rules = &instance->rules,
+				       .version = instance->version,
 				       .time_ns = instance->time_ns,
 				       .timer_ns = instance->timer_ns,
 				       .uses_digests = instance->agreement != DP_NO_DIGESTS,
@@ -259,11 +320,11 @@ static void begin_head(struct dp_instance *instance)
 bool dp_saver_begin(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
-	/* A head of version 1 says nothing of digests. */
-	bool awaits_version = instance->version == 1 && instance->is_upgrading;
+	/* The head has the rules as of its own offset. */
+	bool are_rules_ahead = instance->scanner.next > instance->applied;
 	bool is_complete = false;
 
-	if (saver->phase == DP_SAVER_READY && !awaits_version &&
+	if (saver->phase == DP_SAVER_READY && !are_rules_ahead &&
 	    dp_producer_is_open(saver->appender.producer))
 		(saver->job == DP_JOB_MOVE ? dp_sweeper_begin : begin_head)(instance);
 	if (saver->phase != DP_SAVER_WRITING_HEAD)
@@ -283,8 +344,9 @@ bool dp_saver_begin(struct dp_instance *instance)
 	}
 	saver->phase = DP_SAVER_WRITING;
 	saver->is_with_program = true;
-	instance->event =
-		(struct quorate_event){.kind = QUORATE_EVENT_SAVE, .offset = instance->applied};
+	instance->event = (struct quorate_event){.kind = QUORATE_EVENT_SAVE,
+						 .offset = instance->applied,
+						 .version = instance->program_version};
 	return true;
 }
 
@@ -294,6 +356,8 @@ enum qr_error dp_instance_save(struct dp_instance *instance, struct qr_span *byt
 
 	if (!saver->is_with_program)
 		return QR_CONFIG;
+	if (instance->initial.phase == DP_INITIAL_SAVING)
+		return dp_initial_save(&instance->initial, bytes);
 	if (saver->phase != DP_SAVER_WRITING || instance->end.error != QR_OK ||
 	    dp_producer_error(saver->appender.producer) != QR_OK)
 		return QR_ABORTED;
@@ -320,7 +384,13 @@ void dp_instance_end_save(struct dp_instance *instance, bool is_complete)
 	saver->is_with_program = false;
 	saver->step_ns = instance->now_ns;
 	instance->due_ns = 0;
-	if (is_complete) {
+	if (instance->initial.phase == DP_INITIAL_SAVING) {
+		instance->initial.phase = is_complete && !instance->initial.image.failed
+						  ? DP_INITIAL_KEPT
+						  : DP_INITIAL_NONE;
+		if (instance->initial.phase == DP_INITIAL_NONE)
+			dp_instance_warn(instance, DP_SAVING, QR_NOT_FOUND);
+	} else if (is_complete) {
 		saver->abandoned_count = 0;
 	} else if (saver->phase == DP_SAVER_WRITING && instance->end.error == QR_OK) {
 		fail(instance, DP_SAVING, QR_ABORTED);
@@ -380,9 +450,10 @@ static void await_tie(struct dp_instance *instance)
 }
 
 /** The last record of a snapshot stays, so that its loaders can verify the log. */
-static qr_offset first_needed_command(const struct dp_catalog *catalog)
+static qr_offset first_needed_command(const struct dp_saver *saver,
+				      const struct dp_catalog *catalog)
 {
-	return qr_later(catalog->previous.offset, 1) - 1;
+	return qr_earlier(qr_later(catalog->previous.offset, 1) - 1, saver->audited);
 }
 
 static qr_offset first_needed_chunk(const struct dp_catalog *catalog)
@@ -390,16 +461,39 @@ static qr_offset first_needed_chunk(const struct dp_catalog *catalog)
 	return qr_earlier(catalog->previous.first, catalog->latest.first);
 }
 
+/** Find the commands that an audit still needs. */
+static void date(struct dp_instance *instance)
+{
+	struct dp_saver *saver = &instance->saver;
+	uint64_t keep_ns = qr_earlier(instance->rules.keep_ns, instance->time_ns);
+	enum qr_error error =
+		keep_ns != 0 ? dp_inquiry_time(&saver->inquiry, instance->time_ns - keep_ns)
+			     : QR_OK;
+
+	saver->is_dated = error == QR_OK;
+	saver->audited = keep_ns != 0 ? saver->inquiry.end : UINT64_MAX;
+	if (error == QR_OK) {
+		instance->due_ns = 0;
+	} else if (error != QR_AGAIN) {
+		fail(instance, DP_SAVING, error);
+	}
+}
+
 static void list(struct dp_instance *instance)
 {
 	struct dp_saver *saver = &instance->saver;
 	const struct dp_catalog known = saver->catalog;
-	const struct dp_catalog listed =
-		saver->job == DP_JOB_SAVE ? (struct dp_catalog){saver->snapshot, known.latest}
-					  : dp_sweeper_catalog(saver);
+	/* A snapshot that cannot be loaded must not push out the one that can. */
+	const struct dp_snapshot kept =
+		known.latest.id == 0 || dp_loader_can_read(&instance->feed, &known.latest)
+			? known.latest
+			: known.previous;
+	const struct dp_catalog listed = saver->job == DP_JOB_SAVE
+						 ? (struct dp_catalog){saver->snapshot, kept}
+						 : dp_sweeper_catalog(saver);
 	const struct wire_cursor request = {.op = WIRE_CURSOR_SET,
 					    .seen = saver->inquiry.reply.applied,
-					    .offset = first_needed_command(&listed),
+					    .offset = first_needed_command(saver, &listed),
 					    .note = dp_catalog_encode(&listed)};
 	enum qr_error error =
 		dp_inquiry_cursor(&saver->inquiry, DP_COMMANDS, WIRE_MACHINE_CURSOR, request);
@@ -444,7 +538,8 @@ static void trim(struct dp_instance *instance)
 	struct dp_saver *saver = &instance->saver;
 	const struct dp_catalog *catalog = &saver->catalog;
 	bool trims_commands = saver->phase == DP_SAVER_TRIMMING_COMMANDS;
-	qr_offset before = (trims_commands ? first_needed_command : first_needed_chunk)(catalog);
+	qr_offset before =
+		trims_commands ? first_needed_command(saver, catalog) : first_needed_chunk(catalog);
 	enum qr_error error;
 
 	QR_ASSERT(catalog->latest.id == saver->snapshot.id ||
@@ -472,6 +567,7 @@ void dp_saver_turn(struct dp_instance *instance)
 		if (instance->feed.phase == DP_FEED_APPLYING)
 			decide(instance);
 	} else if ((instance->is_leaving && needs_program) ||
+		   (saver->phase == DP_SAVER_READY && dp_instance_is_paused(instance)) ||
 		   (saver->phase <= DP_SAVER_LISTING && !is_trusted(instance))) {
 		dp_saver_stop(instance);
 	} else if (saver->phase == DP_SAVER_TYING) {
@@ -480,7 +576,7 @@ void dp_saver_turn(struct dp_instance *instance)
 		if (!dp_instance_is_sound(instance) || !instance->outbox.is_verified) {
 			dp_inquiry_cancel(&saver->inquiry); /* There may have been a recovery. */
 		} else if (saver->phase == DP_SAVER_LISTING) {
-			list(instance);
+			(saver->is_dated ? list : date)(instance);
 		} else if (saver->phase >= DP_SAVER_TRIMMING_COMMANDS) {
 			trim(instance);
 		} else {
@@ -488,6 +584,8 @@ void dp_saver_turn(struct dp_instance *instance)
 		}
 	} else if (dp_producer_error(saver->appender.producer) != QR_OK) {
 		fail(instance, DP_SAVING, dp_producer_error(saver->appender.producer));
+	} else if (dp_producer_trouble(saver->appender.producer) == QR_NO_SPACE) {
+		lack_space(instance);
 	} else if (needs_program && dp_instance_await(instance, saver->step_ns + STUCK_NS)) {
 		fail(instance, DP_SAVING, QR_STALE);
 	} else if (saver->phase == DP_SAVER_COPYING) {

@@ -126,7 +126,7 @@ void dp_senders_keep_reply(struct dp_senders *senders, struct dp_sender_row *row
 
 	QR_ASSERT(reply.size_bytes <= ring_bytes);
 	row->reply_at = senders->ring_end + (reply.size_bytes > left_bytes ? left_bytes : 0);
-	row->reply_bytes = (uint32_t)reply.size_bytes;
+	row->reply_bytes = reply.size_bytes & INT32_MAX;
 	senders->ring_end = row->reply_at + reply.size_bytes;
 	if (reply.size_bytes != 0) {
 		memmove(senders->ring + row->reply_at % ring_bytes, reply.data, reply.size_bytes);

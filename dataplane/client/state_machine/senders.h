@@ -27,7 +27,8 @@ struct dp_sender_row {
 	struct wire_sender_id id;
 	uint64_t sequence;
 	uint64_t reply_at; /* a position in the ring; 0: there is no reply */
-	uint32_t reply_bytes;
+	uint32_t reply_bytes : 31;
+	bool is_refusal : 1;
 	uint32_t checksum; /* of the command; 0: the row comes from a snapshot of version 1 */
 };
 

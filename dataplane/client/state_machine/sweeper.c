@@ -5,6 +5,8 @@
  * Only a prefix of a partition can be trimmed. So the listed snapshot that lies first is copied to
  * the end under a new id, until the dead chunks lie before both. Each trim spares the other
  * snapshot, or all commands if there is no other, so a restore between two steps loses nothing.
+ *
+ * If the nodes have refused a snapshot for want of space, the previous one makes way first.
  */
 #include "dataplane/client/state_machine/internal.h"
 
@@ -22,6 +24,9 @@ enum dp_saver_job dp_sweeper_choose(struct dp_instance *instance)
 	const struct dp_snapshot *first = first_listed(catalog);
 	uint64_t listed_count = catalog->latest.count + catalog->previous.count;
 
+	if (instance->saver.lacks_space && first == &catalog->previous &&
+	    dp_loader_can_read(&instance->feed, &catalog->latest))
+		return DP_JOB_SHED;
 	if (instance->saver.candidate.end <= first->first + listed_count + listed_count / 2)
 		return DP_JOB_SAVE;
 	if (listed_count == 0)
@@ -52,7 +57,7 @@ void dp_sweeper_copy(struct dp_instance *instance)
 		return;
 	}
 	while ((room_bytes = dp_saver_make_room(instance)) != 0 &&
-	       dp_loader_take(&instance->feed, room_bytes, &bytes) == QR_OK) {
+	       dp_loader_take(instance, room_bytes, &bytes) == QR_OK) {
 		saver->step_ns = instance->now_ns;
 		instance->due_ns = 0;
 		if (bytes.size_bytes == 0) {
@@ -71,6 +76,8 @@ struct dp_catalog dp_sweeper_catalog(const struct dp_saver *saver)
 	struct dp_catalog catalog = saver->catalog;
 	struct dp_snapshot *moved = first_listed(&catalog);
 
+	if (saver->job == DP_JOB_SHED)
+		return (struct dp_catalog){catalog.latest, {.first = catalog.latest.first}};
 	*moved = saver->snapshot;
 	if (catalog.previous.id == 0)
 		catalog.previous.first = moved->first;

@@ -7,7 +7,6 @@
  */
 #include "consensus/base/crc.h"
 #include "consensus/wire/idempotency.h"
-#include "consensus/wire/label.h"
 #include "dataplane/node/clients/clients.h"
 #include "dataplane/node/edge/quota.h"
 #include "dataplane/node/group/life.h"
@@ -65,26 +64,6 @@ static enum qr_error check_attributes(const struct wire_chunk *chunk, const uint
 	return error == QR_AGAIN ? QR_OK : error;
 }
 
-/** True if a state machine can apply all records of a chunk that has passed the other checks. */
-static bool suits_machine(const struct wire_chunk *chunk, const uint8_t *body)
-{
-	struct qr_reader reader = qr_reader_over(body, chunk->total_bytes);
-	bool has_header = chunk->kind == WIRE_CHUNK_PART || chunk->kind == WIRE_CHUNK_RELAYED;
-	struct wire_record record;
-	struct wire_part header;
-
-	if (chunk->kind == WIRE_CHUNK_OPAQUE ||
-	    (has_header && wire_next_part(&reader, &header) != QR_OK))
-		return false;
-	if (chunk->kind == WIRE_CHUNK_RELAYED)
-		return header.op == WIRE_PART_FORGET; /* a skip has no batch */
-	while (wire_record_next(&reader, chunk->kind != WIRE_CHUNK_RECORDS, &record) == QR_OK) {
-		if (!wire_machine_accepts(&record))
-			return false;
-	}
-	return true;
-}
-
 /* Decompressing would hold up appends, so the cleaner and each read check a packed piece. */
 static bool is_valid_piece(const struct wire_chunk *chunk, const uint8_t *body)
 {
@@ -112,9 +91,6 @@ enum qr_error dp_chunks_check(const struct dp_core *core, const struct dp_group 
 	if (error == QR_OK && chunk->kind >= WIRE_CHUNK_ATTRIBUTED &&
 	    chunk->kind <= WIRE_CHUNK_PART)
 		error = check_attributes(chunk, body);
-	if (error == QR_OK && dp_cursors_mark_machine(&group->partition->cursors) &&
-	    !suits_machine(chunk, body))
-		error = QR_CONFIG;
 	return error;
 }
 

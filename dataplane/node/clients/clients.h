@@ -26,6 +26,10 @@ static inline bool dp_chunk_must_spill(const struct dp_core *core, const struct 
 }
 void dp_intake_chunk(struct dp_core *core, struct dp_group *group, const struct wire_chunk *chunk,
 		     struct dp_address from);
+/** dp_chunks_check, and then dp_machines_admit for a state machine's partition. */
+QR_MUST_USE enum qr_error dp_intake_check_body(struct dp_core *core, struct dp_group *group,
+					       const struct wire_chunk *chunk, const uint8_t *body,
+					       const struct dp_address *from);
 /** Retry the held chunks that wait for room in their log. */
 void dp_intake_turn(struct dp_core *core);
 
@@ -192,6 +196,29 @@ void dp_coordinator_heartbeat(struct dp_core *core, struct dp_group *group,
 void dp_coordinator_turn(struct dp_core *core);
 /** This node no longer leads the group: send its members to the next leader. */
 void dp_coordinator_resign(struct dp_core *core, struct dp_group *group);
+
+/* ---- machines.c ---- */
+
+/** Judge a checked chunk for a state machine. Errors: QR_CONFIG, QR_DENIED, QR_NO_SPACE. */
+QR_MUST_USE enum qr_error dp_machines_admit(struct dp_core *core, struct dp_group *group,
+					    const struct wire_chunk *chunk, const uint8_t *body,
+					    const struct dp_address *from);
+
+/* ---- mailboxes.c ---- */
+
+void dp_mailboxes_create(struct dp_core *core, struct qr_arena *arena,
+			 const struct dp_core_config *config);
+void dp_mailboxes_check_in(struct dp_core *core, struct dp_group *group,
+			   const struct wire_check_in *check_in, struct dp_address from);
+/** Encode a queued reply to CHECK_IN, with the instances as they are now. */
+void dp_mailboxes_put(const struct dp_core *core, struct qr_writer *writer,
+		      const struct dp_reply *queued);
+void dp_mailboxes_forward(struct dp_core *core, struct dp_group *group,
+			  const struct wire_letter *letter, struct dp_address from);
+/** Send the queued letters. */
+void dp_mailboxes_flush(struct dp_core *core);
+enum wire_machine_health dp_mailboxes_judge(const struct dp_core *core,
+					    const struct dp_group *group);
 
 /* ---- election.c ---- */
 

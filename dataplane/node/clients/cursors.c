@@ -255,7 +255,10 @@ static enum qr_error compare_and_set(struct dp_core *core, struct dp_group *grou
 		return QR_OK;
 	/* The instances would publish outputs again. */
 	if (exists && dp_cursors_guard_outputs(&partition->cursors, request->name) &&
-	    (request->op == WIRE_CURSOR_DELETE || request->offset < cursor.offset))
+	    (request->op == WIRE_CURSOR_DELETE ||
+	     wire_output_is_before(
+		     wire_output_position_of(cursor.name, request->offset, &request->note),
+		     wire_output_position_of(cursor.name, cursor.offset, &cursor.note))))
 		return QR_CONFIG;
 	if (request->op == WIRE_CURSOR_DELETE)
 		return exists ? append(core, group, *slot, (struct qr_cursor){0}, false) : QR_OK;
@@ -280,7 +283,7 @@ enum qr_error dp_cursors_advance(struct dp_core *core, struct dp_group *group,
 	if (slot == DP_ROW_NONE)
 		return QR_OK; /* an operator has deleted the group */
 	cursor = *dp_cursor_newest(&partition->cursors, slot);
-	if (cursor.offset >= claim->until)
+	if (dp_cursor_has_reached(&cursor, claim))
 		return QR_OK;
 	if (cursor.index > partition->applied)
 		return QR_BUSY;

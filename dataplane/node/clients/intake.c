@@ -103,6 +103,17 @@ static enum qr_error check(struct dp_core *core, struct dp_group *group,
 	return error;
 }
 
+enum qr_error dp_intake_check_body(struct dp_core *core, struct dp_group *group,
+				   const struct wire_chunk *chunk, const uint8_t *body,
+				   const struct dp_address *from)
+{
+	enum qr_error error = dp_chunks_check(core, group, chunk, body);
+
+	return error == QR_OK && dp_cursors_mark_machine(&group->partition->cursors)
+		       ? dp_machines_admit(core, group, chunk, body, from)
+		       : error;
+}
+
 /* ---- held chunks ---- */
 
 /** Large chunks have a pool of their own, so that they take no room from other logs. */
@@ -123,7 +134,7 @@ static bool append_part(struct dp_core *core, struct dp_group *group, struct dp_
 			: QR_AGAIN;
 
 	if (error == QR_OK && !part->is_waiting)
-		error = dp_chunks_check(core, group, chunk, part->body);
+		error = dp_intake_check_body(core, group, chunk, part->body, &part->from);
 	if (error == QR_OK && !part->is_waiting && spills)
 		error = dp_spill_plan(core, part);
 	if (error == QR_OK) {
@@ -282,7 +293,7 @@ static enum qr_error take_next(struct dp_core *core, struct dp_group *group,
 		return answer_query(core, group, part, from);
 	if (part != NULL || !is_whole || dp_chunk_must_spill(core, chunk))
 		return hold(core, group, chunk, from, false);
-	error = dp_chunks_check(core, group, chunk, chunk->bulk.data);
+	error = dp_intake_check_body(core, group, chunk, chunk->bulk.data, &from);
 	if (error == QR_OK)
 		error = dp_chunks_append(core, group, chunk, chunk->bulk.data, &from);
 	if (error == QR_OK)

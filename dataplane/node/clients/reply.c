@@ -71,6 +71,9 @@ static void put(struct dp_core *core, struct qr_writer *writer, const struct dp_
 	case DP_REPLY_STEP:
 		dp_steps_put(core, writer, reply);
 		break;
+	case DP_REPLY_CHECK_IN:
+		dp_mailboxes_put(core, writer, reply);
+		break;
 	case DP_REPLY_UNDECIDED:
 		dp_undecided_put(core, writer, &reply->undecided);
 		break;
@@ -168,4 +171,5 @@ void dp_reply_flush(struct dp_core *core)
 	}
 	while (core->clients.reply_count != 0 && flush_one(core))
 		continue;
+	dp_mailboxes_flush(core);
 }

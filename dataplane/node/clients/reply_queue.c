@@ -58,6 +58,12 @@ void dp_reply_decline(struct dp_core *core, const struct dp_client_request *requ
 		reply.kind = DP_REPLY_ASSIGNMENT;
 		reply.assignment =
 			(struct wire_assignment){request->heartbeat.request, .status = status};
+	} else if (request->type == WIRE_CHECK_IN) {
+		reply.kind = DP_REPLY_CHECK_IN;
+		reply.check_in = (struct dp_check_in_answer){
+			.reply = {.request = request->check_in.request, .status = status}};
+	} else if (request->type == WIRE_LETTER) {
+		return; /* The sender's next check-in gets the refusal. */
 	} else {
 		QR_ASSERT(request->type == WIRE_STEP);
 		reply.kind = DP_REPLY_STEP;

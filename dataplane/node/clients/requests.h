@@ -6,6 +6,7 @@
 #define DP_NODE_CLIENTS_REQUESTS_H
 
 #include "consensus/wire/groups.h"
+#include "consensus/wire/mailbox.h"
 #include "consensus/wire/receipt.h"
 #include "consensus/wire/wait.h"
 #include "dataplane/node/clients/parts.h"
@@ -43,6 +44,7 @@ enum dp_reply_kind {
 	DP_REPLY_ASSIGNMENT,
 	DP_REPLY_STEP,
 	DP_REPLY_UNDECIDED,
+	DP_REPLY_CHECK_IN,
 };
 
 /** With QR_OK, the leader of this term is confirmed, and steps.c judges the step once more. */
@@ -67,6 +69,11 @@ struct dp_reply {
 			uint64_t sequence;
 			uint64_t expected;
 		} chunk;
+		struct dp_check_in_answer {
+			struct wire_check_in_reply reply; /* without its page */
+			uint64_t first;
+			bool is_for_caller;
+		} check_in;
 		struct wire_tail_reply tail;
 		struct wire_records records;
 		struct wire_describe describe;

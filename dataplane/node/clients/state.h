@@ -3,6 +3,7 @@
 #define DP_NODE_CLIENTS_STATE_H
 
 #include "dataplane/node/clients/cache.h"
+#include "dataplane/node/clients/mailboxes.h"
 #include "dataplane/node/clients/recall.h"
 #include "dataplane/node/clients/requests.h"
 
@@ -34,6 +35,7 @@ struct dp_clients {
 	struct dp_recalls recalls;
 	struct dp_waits waits;
 	struct dp_coordinator coordinator;
+	struct dp_mailboxes mailboxes;
 	struct dp_open opens[DP_OPENS_MAX];
 	uint32_t open_end; /* no open from here on is used */
 	uint64_t tail_context;

@@ -318,6 +318,24 @@ static bool may_use_group(const struct seal_ticket *ticket, const struct dp_clie
 	return (rights & SEAL_READ) != 0 && (seal_ticket_rights(ticket, name) & SEAL_GROUP) != 0;
 }
 
+/** Whether the ticket allows a CHECK_IN or a LETTER. Only who may trim may answer callers. */
+static bool may_use_mailbox(const struct seal_ticket *ticket,
+			    const struct dp_client_request *request, const char *log)
+{
+	static const unsigned needs[] = {[WIRE_LETTER_RESULTS] = SEAL_READ | SEAL_ADMIN,
+					 [WIRE_LETTER_REMINDER] = SEAL_APPEND,
+					 [WIRE_LETTER_QUERIES] = SEAL_READ};
+	unsigned rights = seal_ticket_rights_with_acls(ticket, log);
+	unsigned needed = SEAL_READ | SEAL_APPEND;
+
+	if (request->type == WIRE_LETTER) {
+		needed = needs[request->letter.kind];
+	} else if (request->check_in.presence.id == 0) {
+		return (rights & needed) != 0;
+	}
+	return (rights & needed) == needed;
+}
+
 /** True if the request could trim, write or fence a log, or take a coordinator's lease. */
 static bool is_for_gateways(const struct dp_client_request *request)
 {
@@ -353,6 +371,8 @@ static bool is_permitted(const struct seal_ticket *ticket, const struct dp_clien
 		return (rights & SEAL_READ) != 0;
 	if (request->type == WIRE_CURSOR || request->type == WIRE_HEARTBEAT)
 		return may_use_group(ticket, request, log);
+	if (request->type == WIRE_CHECK_IN || request->type == WIRE_LETTER)
+		return may_use_mailbox(ticket, request, log);
 	if (request->type == WIRE_STEP)
 		return may_step(ticket, request, rights);
 	if (is_metadata_query(request))

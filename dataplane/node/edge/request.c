@@ -49,6 +49,10 @@ enum qr_error dp_request_decode(const struct wire_message *message, struct qr_re
 		return wire_get_heartbeat(message, &ret_request->heartbeat);
 	case WIRE_STEP:
 		return wire_get_step(message, &ret_request->step);
+	case WIRE_CHECK_IN:
+		return wire_get_check_in(message, &ret_request->check_in);
+	case WIRE_LETTER:
+		return wire_get_letter(message, &ret_request->letter);
 	case WIRE_DESCRIBE:
 		if (wire_get_describe(message, &ret_request->describe) != QR_OK)
 			return QR_MALFORMED;

@@ -5,6 +5,7 @@
 #include "consensus/wire/client.h"
 #include "consensus/wire/election.h"
 #include "consensus/wire/groups.h"
+#include "consensus/wire/mailbox.h"
 #include "consensus/wire/members.h"
 #include "consensus/wire/status.h"
 #include "consensus/wire/transactions.h"
@@ -24,6 +25,8 @@ struct dp_client_request {
 		struct wire_cursor cursor;
 		struct wire_heartbeat heartbeat;
 		struct wire_step step;
+		struct wire_check_in check_in;
+		struct wire_letter letter;
 		struct wire_describe describe;
 		struct wire_status status;
 		struct wire_undecided undecided;

@@ -250,4 +250,19 @@ uint32_t dp_reader_count_free(const struct dp_core *core);
 uint64_t dp_reader_tag(const struct dp_core *core, const struct dp_cold_reader *reader);
 bool dp_reader_of_tag(struct dp_core *core, uint64_t tag, struct dp_cold_reader **ret_reader);
 
+#define DP_SPARED_PART 5u
+#define DP_SPARED_MAX_BYTES ((uint64_t)8 << 30)
+/** The free space that state machines leave to other logs. */
+static inline uint64_t dp_core_spared_bytes(const struct dp_core *core)
+{
+	return qr_earlier(core->disk_total_bytes / DP_SPARED_PART, DP_SPARED_MAX_BYTES);
+}
+
+/** True if the group is a state machine's, and must return its trimmed space at once. */
+static inline bool dp_group_owes_space(const struct dp_core *core, const struct dp_group *group)
+{
+	return core->disk_free_bytes < dp_core_spared_bytes(core) &&
+	       dp_cursors_mark_machine(&group->partition->cursors);
+}
+
 #endif

@@ -9,10 +9,11 @@
  * A snapshot holds the committed state after one entry. Replicas choose the same entries wherever
  * they can, because each frees its log only up to a snapshot of its own. They choose the last entry
  * before a segment, the last of a period of append time or of a share of retention_bytes, the last
- * before a pause, and a cleaner's write to its cursor.
+ * before a pause, and a cleaner's or a saver's write to its cursor.
  *
  * A crash loses the snapshot that was being written, never the one before.
  */
+#include "consensus/wire/label.h"
 #include "dataplane/node/group/life.h"
 
 #define URGENT_PART 60u	   /* of reclaim_ns: the pause after which an urgent snapshot is taken */
@@ -109,15 +110,21 @@ static bool ends_share(const struct dp_core *core, const struct dp_group *group)
 		       store_log_locate(group->log, applied + 1).block / blocks;
 }
 
-/** A cleaner's claim lies between the records that its base replaces and that base's pieces. */
-static bool follows_cleaner(const struct dp_group *group)
+/**
+ * A cleaner's claim lies between the records that its base replaces and that base's pieces. So does
+ * the election of a state machine's saver, between two of that machine's snapshots.
+ */
+static bool follows_claim(const struct dp_group *group)
 {
 	const struct dp_cursors *cursors = &group->partition->cursors;
 	qr_index applied = group->partition->applied;
-	uint32_t slot = group->config.settings.compaction == QR_COMPACTION_OFF
-				? DP_ROW_NONE
-				: dp_cursors_find(cursors, WIRE_BASE_CURSOR, applied);
+	uint32_t slot = DP_ROW_NONE;
 
+	if (group->config.partition == WIRE_MACHINE_SNAPSHOTS && dp_cursors_mark_machine(cursors)) {
+		slot = dp_cursors_find(cursors, WIRE_ELECTION_CURSOR, applied);
+	} else if (group->config.settings.compaction != QR_COMPACTION_OFF) {
+		slot = dp_cursors_find(cursors, WIRE_BASE_CURSOR, applied);
+	}
 	return slot != DP_ROW_NONE && dp_cursor_at(cursors, slot, applied)->index == applied;
 }
 
@@ -127,7 +134,7 @@ void dp_snapshot_offer(struct dp_core *core, struct dp_group *group)
 	    (dp_group_reclaims(core, group) &&
 	     (((ends_period(core, group) || ends_share(core, group)) &&
 	       urgency_of(group) >= STORE_URGENCY_NORMAL) ||
-	      (follows_cleaner(group) && urgency_of(group) >= STORE_URGENCY_LOW))))
+	      (follows_claim(group) && urgency_of(group) >= STORE_URGENCY_LOW))))
 		take(core, group);
 }
 

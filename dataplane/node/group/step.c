@@ -56,6 +56,8 @@ static void role_changed(struct dp_core *core, struct dp_group *group)
 	group->leader.trim_index = 0;
 	group->leader.deletion_index = 0;
 	group->leader.election = (struct dp_election){0};
+	group->leader.needs_instance = false;
+	group->leader.machine_applied = 0;
 	dp_rest_end(core, group);
 	dp_replicate_stop(core, group);
 	dp_append_lost(core, group);

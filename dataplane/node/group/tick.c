@@ -81,6 +81,8 @@ void dp_group_tick(struct dp_core *core, struct dp_group *group)
 					   ? dp_rest_next_look(core, group)
 					   : core->now_ns + DP_UPKEEP_NS;
 		store_log_retry(group->log);
+		if (dp_group_owes_space(core, group))
+			store_log_be_frugal(group->log);
 		dp_pack_offer(core, group);
 		check_stalled_commit(group);
 		dp_tail_tick(core, group);

@@ -149,7 +149,7 @@ static qr_offset find_inner_limit(const struct dp_core *core, struct dp_group *g
 
 	if (!dp_group_reclaims(core, group))
 		return 0;
-	if (!dp_room_is_full(core, group) &&
+	if (!dp_room_is_full(core, group) && !dp_group_owes_space(core, group) &&
 	    !dp_group_await(core, group,
 			    qr_later(leader->trimmed_ns, leader->tenure_ns) + period_ns))
 		return 0;

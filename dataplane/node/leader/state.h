@@ -48,6 +48,9 @@ struct dp_leader {
 	struct dp_cold_reader
 		*time_reader; /* reads that time from the disk; NULL: no read is pending */
 	struct dp_election election;
+	qr_offset machine_applied; /* as in wire_check_in_reply */
+	bool needs_instance;	   /* of its state machine: one has not left, or commands wait */
+	qr_ns attended_ns;	   /* an instance last checked in */
 	struct dp_expiry expiry;
 	struct dp_offloaded_expiry {
 		qr_offset next; /* to read */

@@ -1,5 +1,6 @@
 /* A core's reports about itself: replies to STATUS, and telemetry. */
 #include "dataplane/node/status/status.h"
+#include "dataplane/node/clients/clients.h"
 
 #include "consensus/base/reserve.h"
 #include "consensus/wire/rows.h"
@@ -455,6 +456,8 @@ static qr_ns put_replica_rows(struct dp_core *core, uint32_t first, struct wire_
 		row.has_consumers =
 			row.knows_members &&
 			(group->partition->cursors.slots.count != 0 || group->lease_count != 0);
+		row.machine =
+			dp_group_is_leader(group) ? (uint8_t)dp_mailboxes_judge(core, group) : 0;
 		if (!wire_put_replica_row(rows, &row))
 			break;
 		if (group->phase == DP_PHASE_RUNNING && !group->rests)

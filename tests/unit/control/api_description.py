@@ -95,6 +95,7 @@ def what_a_request_takes_is_described(description):
     for path, method, operation, parameters in description.operations():
         takes_body, query = routes()[method, path]
         takes_body |= method != "get" and path in (CALL, "/soap", "/v1/logs/{log}/records", "/v1/transactions")  # which is no JSON
+        takes_body |= path.startswith("/v1/machines/")  # likewise
         assert takes_body == ("requestBody" in operation), f"{method} {path}: body"
         described = {parameter["name"] + "?" * ("true" in parameter["schema"].get("enum", []))
                      for parameter in parameters if parameter["in"] == "query"}

@@ -554,9 +554,10 @@ static void every_change_heeds_its_key_or_is_listed_here(void **state)
 		[CTL_REPEAT_DELEGATED] =
 			" joinCluster appendRecords runTransaction deleteService registerAddress "
 			"register deregister registerMany simpleRegister simpleCall soap "
-			"callServicePost callServicePut callServicePatch callServiceDelete ",
+			"callServicePost callServicePut callServicePatch callServiceDelete "
+			"submitCommand ",
 		[CTL_REPEAT_HARMLESS] = " confirmUpgrade elect issueTicket createToken "
-					"loginAtGateway reportGateway "
+					"loginAtGateway reportGateway queryMachine "
 					"login grantToken logout introspectToken renew renewMany "};
 	char line[256];
 

@@ -441,6 +441,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateMachineOutputsWait"}', value: 1}
 
+  - name: a state machine stays down; another is halted for a moment
+    interval: 30s
+    input_series:
+      - {series: 'quorate_replica_machine_down{cluster="c",log="ledger",partition="1"}', values: '1x10'}
+      - {series: 'quorate_replica_machine_down{cluster="c",log="book",partition="1"}', values: '0x6 1 0x3'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - {labels: '{alertname="QuorateMachineDown"}', value: 1}
+
   - name: a transaction stays undecided; those of a busy partition are always young
     interval: 30s
     input_series:

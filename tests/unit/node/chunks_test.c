@@ -206,7 +206,7 @@ static enum qr_error check_record(enum wire_chunk_kind kind, uint32_t size_bytes
 	qr_write_zeros(&writer, size_bytes);
 	chunk.total_bytes = (uint32_t)qr_writer_size(&writer);
 	chunk.crc = qr_crc32c(0, body, chunk.total_bytes);
-	return dp_chunks_check(rig->core, group(), &chunk, body);
+	return dp_intake_check_body(rig->core, group(), &chunk, body, &HERE);
 }
 
 static void a_logs_own_limit_holds_for_clients_that_do_not_know_it(void **state)
@@ -238,7 +238,7 @@ static enum qr_error check_labelled(struct qr_span label, uint32_t value_bytes)
 	wire_put_record(&writer, &record, size_bytes);
 	chunk.total_bytes = (uint32_t)qr_writer_size(&writer);
 	chunk.crc = qr_crc32c(0, body, chunk.total_bytes);
-	return dp_chunks_check(rig->core, group(), &chunk, body);
+	return dp_intake_check_body(rig->core, group(), &chunk, body, &HERE);
 }
 
 static void a_machines_partition_takes_only_what_its_instances_apply(void **state)

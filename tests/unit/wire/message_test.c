@@ -1,4 +1,5 @@
 /* What holds of every message: it comes back, its bytes are canonical, and damage is refused. */
+#include "consensus/wire/mailbox.h"
 #include "consensus/wire/transactions.h"
 #include "tests/unit/unit.h"
 #include "tests/unit/wire/sample.h"
@@ -58,6 +59,8 @@ static size_t fixed_bytes(enum wire_type type)
 		return WIRE_FETCHED_BYTES;
 	if (type == WIRE_PROBE)
 		return WIRE_PROBE_MIN - WIRE_HEADER_BYTES - WIRE_MESSAGE_HEADER_BYTES - 1;
+	if (type == WIRE_LETTER)
+		return WIRE_LETTER_HEADER_BYTES - WIRE_MESSAGE_HEADER_BYTES - 1;
 	if (type == WIRE_CHUNK)
 		return WIRE_CHUNK_BYTES;
 	if (type == WIRE_RECORDS)

@@ -1,6 +1,7 @@
 #include "tests/unit/wire/sample.h"
 
 #include "consensus/wire/groups.h"
+#include "consensus/wire/mailbox.h"
 #include "consensus/wire/receipt.h"
 #include "consensus/wire/transactions.h"
 #include "consensus/wire/wait.h"
@@ -40,6 +41,9 @@ const enum wire_type sample_types[SAMPLE_TYPES] = {
 	WIRE_PROBE,
 	WIRE_PATH,
 	WIRE_PATH_REPLY,
+	WIRE_CHECK_IN,
+	WIRE_CHECK_IN_REPLY,
+	WIRE_LETTER,
 };
 
 static uint8_t bulk_bytes[SAMPLE_BULK_MAX];
@@ -497,6 +501,9 @@ union anything {
 	struct wire_news news;
 	uint16_t ping;
 	struct wire_receipt receipt;
+	struct wire_check_in check_in;
+	struct wire_check_in_reply check_in_reply;
+	struct wire_letter letter;
 };
 
 static void put_peer(struct qr_writer *writer, enum wire_type type, qr_group group,
@@ -706,6 +713,15 @@ static void put_anything(struct qr_writer *writer, enum wire_type type, qr_group
 	case WIRE_ASSIGNMENT:
 		put_of_group(writer, type, group, it);
 		break;
+	case WIRE_CHECK_IN:
+		wire_put_check_in(writer, group, &it->check_in);
+		break;
+	case WIRE_CHECK_IN_REPLY:
+		wire_put_check_in_reply(writer, group, &it->check_in_reply);
+		break;
+	case WIRE_LETTER:
+		wire_put_letter(writer, group, &it->letter);
+		break;
 	case WIRE_STEP:
 		wire_put_step(writer, group, &it->step);
 		break;
@@ -814,6 +830,18 @@ void sample_put(struct qr_writer *writer, enum wire_type type, struct qr_prng *p
 	case WIRE_UNDECIDED:
 	case WIRE_UNDECIDED_REPLY:
 		sample_of_transaction(prng, type, &it);
+		break;
+	case WIRE_CHECK_IN:
+		it.check_in = (struct wire_check_in){any(prng), any(prng), .first = any(prng)};
+		break;
+	case WIRE_CHECK_IN_REPLY:
+		it.check_in_reply = (struct wire_check_in_reply){
+			any(prng),	any_error(prng), any_node(prng), up_to(prng, 1),
+			up_to(prng, 1), any(prng),	 any(prng),	 .last = any(prng)};
+		break;
+	case WIRE_LETTER:
+		it.letter = (struct wire_letter){any(prng) | 1, any(prng) | 1, 1 + up_to(prng, 2),
+						 any_bulk(prng, 1)};
 		break;
 	case WIRE_PROBE:
 		it.probe = (struct wire_probe){
@@ -927,6 +955,12 @@ static enum qr_error get_anything(const struct wire_message *message, union anyt
 		return wire_get_heartbeat(message, &ret_it->heartbeat);
 	case WIRE_ASSIGNMENT:
 		return wire_get_assignment(message, &ret_it->assignment);
+	case WIRE_CHECK_IN:
+		return wire_get_check_in(message, &ret_it->check_in);
+	case WIRE_CHECK_IN_REPLY:
+		return wire_get_check_in_reply(message, &ret_it->check_in_reply);
+	case WIRE_LETTER:
+		return wire_get_letter(message, &ret_it->letter);
 	case WIRE_STEP:
 		return wire_get_step(message, &ret_it->step);
 	case WIRE_STEP_REPLY:

@@ -10,7 +10,7 @@
 
 /** Every type of message, for loops. */
 extern const enum wire_type sample_types[];
-#define SAMPLE_TYPES 34
+#define SAMPLE_TYPES 37
 
 void sample_raft(struct qr_prng *prng, struct qr_message *ret_message);
 void sample_fragment(struct qr_prng *prng, struct wire_fragment *ret_fragment);

@@ -4,6 +4,7 @@
  */
 #include "control/daemon/api/records/body.h"
 
+#include "consensus/wire/label.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/records/blocks.h"
@@ -163,6 +164,16 @@ static enum qr_error refuse(struct ctl_body *body, enum qr_error error, uint64_t
 	return error;
 }
 
+/* The nodes check the right to write these, but the daemon has every right. */
+static bool is_control_record(const struct quorate_record *record)
+{
+	const struct quorate_header *first = record->headers;
+
+	return record->header_count != 0 && first->name_bytes == strlen(WIRE_LABEL_NAME) &&
+	       memcmp(first->name, WIRE_LABEL_NAME, first->name_bytes) == 0 &&
+	       first->value_bytes != 0 && *(const uint8_t *)first->value == WIRE_LABEL_CONTROL;
+}
+
 static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, struct qr_span line,
 			      uint64_t number)
 {
@@ -187,6 +198,11 @@ static enum qr_error add_line(struct ctl_body *body, struct ctl_input *input, st
 	if (error != QR_OK) {
 		return refuse(body, input->is_too_large ? QR_TOO_LARGE : error, number,
 			      input->problem);
+	}
+	if (is_control_record(&input->record)) {
+		return refuse(body, QR_MALFORMED, number,
+			      "has the header of a state machine's control record: remove "
+			      "'" WIRE_LABEL_NAME "'");
 	}
 	size_bytes = dp_admin_record_bytes(&input->record);
 	if (size_bytes > max_bytes)

@@ -21,6 +21,7 @@
 #include "control/shared/cluster/transactions.h"
 
 #include "consensus/base/assert.h"
+#include "dataplane/client/quorate_machines.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -225,7 +226,8 @@ static struct ctl_lease *choose(struct ctl_clients *pool, enum ctl_lease_use use
 			return unlink_lease(at);
 	}
 	for (struct ctl_lease **at = &pool->idle; *at != NULL; at = &(*at)->next) {
-		bool has_writer = (*at)->writer != NULL || (*at)->transactor != NULL;
+		bool has_writer =
+			(*at)->writer != NULL || (*at)->transactor != NULL || (*at)->caller != NULL;
 
 		if (has_sequel(*at))
 			continue;
@@ -280,6 +282,8 @@ struct ctl_lease *ctl_clients_continue(const struct ctl_http_call *call, enum ct
 	if (!is_same_log || shape != lease->shape) {
 		quorate_writer_close(lease->writer);
 		lease->writer = NULL;
+		quorate_machine_close(lease->caller);
+		lease->caller = NULL;
 		ctl_clients_close_transactor(lease);
 		lease->shape = shape;
 	}

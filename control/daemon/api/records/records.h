@@ -65,6 +65,11 @@ void ctl_records_put_group(const struct ctl_http_call *call);
 void ctl_records_delete_group(const struct ctl_http_call *call);
 extern const struct ctl_resource ctl_records_groups, ctl_records_survey, ctl_records_group_change;
 
+/* ---- machines.c ---- */
+
+void ctl_records_submit(const struct ctl_http_call *call);
+void ctl_records_query(const struct ctl_http_call *call);
+
 /* ---- transactions.c ---- */
 
 void ctl_records_run_transaction(const struct ctl_http_call *call);
@@ -94,6 +99,7 @@ struct ctl_lease {
 	struct quorate_client *client;
 	struct quorate_writer *writer; /* of `log`, and stays open between requests; or NULL */
 	struct quorate_transactor *transactor; /* likewise */
+	struct quorate_machine *caller;	       /* likewise */
 	uint32_t turn; /* the partition of the writer's latest record without a key */
 	struct ctl_sequel sequel;
 	char log[WIRE_NAME_MAX + 1];

@@ -18,6 +18,7 @@
 static const struct ctl_resource page_resource = {.name = "RecordPage"};
 
 #define GROUP_PROBLEMS "bad-argument log-of-the-cluster log-unavailable"
+#define MACHINE_PROBLEMS GROUP_PROBLEMS " program-failed record-too-large refused unsupported"
 
 /* clang-format off */
 static const struct ctl_http_route routes[] = {
@@ -60,6 +61,18 @@ static const struct ctl_http_route routes[] = {
 	{ACTION(GET, "/v1/logs/{log}/election", NULL, "", "getElection", "The client that has won the log's election"),
 	 ctl_records_get_election, CTL_RULE_LOG_SEE, TEXT("records",
 	      ANSWERS(OBJECT(200, "As the log's leader has confirmed it", ctl_records_election)), .problems = GROUP_PROBLEMS)},
+
+	{ACTION(POST, "/v1/machines/{log}/commands", NULL, "", "submitCommand", "Submit a command to a state machine"),
+	 ctl_records_submit, CTL_RULE_LOG_APPEND, TEXT("records", .repeat = CTL_REPEAT_DELEGATED,
+	      ANSWERS(FILE(200, "The command's result", "application/octet-stream")),
+	      .about = "The whole body is the command, whatever its type.",
+	      .problems = MACHINE_PROBLEMS " already-done bad-key id-taken in-doubt",
+	      .header = "command", .is_routine = true, .intake = CTL_INTAKE_RECORDS)},
+	{ACTION(POST, "/v1/machines/{log}/queries", NULL, "", "queryMachine", "Read from a state machine, linearizably"),
+	 ctl_records_query, CTL_RULE_LOG_READ, TEXT("records", .repeat = CTL_REPEAT_HARMLESS,
+	      ANSWERS(FILE(200, "The query's result", "application/octet-stream")),
+	      .about = "The whole body is the query, whatever its type. It writes nothing.",
+	      .problems = MACHINE_PROBLEMS, .is_routine = true, .intake = CTL_INTAKE_RECORDS)},
 
 	{ACTION(POST, "/v1/transactions", NULL, "", "runTransaction", "Append records to several logs: all or none"),
 	 ctl_records_run_transaction, CTL_RULE_TRANSACT, TEXT("records", .repeat = CTL_REPEAT_DELEGATED,

@@ -1,6 +1,6 @@
 // A replicated counter. Each run is a new instance, which adds 1. In this folder:
 //
-//	quorate dev -- sh -c 'quorate log create counter --partitions 3 && go run . && go run .'
+//	quorate dev -- sh -c 'quorate machine create counter && go run . && go run .'
 package main
 
 import (
@@ -15,10 +15,10 @@ import (
 
 type counter struct{ sum int }
 
-func (c *counter) Apply(_ *quorate.Step, command []byte) []byte {
+func (c *counter) Apply(step *quorate.Step, command []byte) []byte {
 	amount, err := strconv.Atoi(string(command))
-	if err != nil { // a panic would end every instance
-		return []byte("not a number")
+	if err != nil {
+		return step.Refuse("not a number")
 	}
 	c.sum += amount
 	return []byte(strconv.Itoa(c.sum))

@@ -4,8 +4,10 @@ package quorate_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -122,7 +124,7 @@ func TestASlowApplyKeepsTheLeaseAndCloseWaitsForIt(t *testing.T) {
 	is(t, second(machine.Submit(ctx, nil)), quorate.ErrClosed)
 }
 
-func TestAFailureOfTheStateEndsTheInstance(t *testing.T) {
+func TestAPanicIsUndoneAndOtherFailuresEndTheInstance(t *testing.T) {
 	client, broken := connect(t), errors.New("broken")
 	sound := must(client.Machine(ctx, "failing", &journal{}))
 	must(sound.Submit(ctx, []byte("saved")))
@@ -137,12 +139,16 @@ func TestAFailureOfTheStateEndsTheInstance(t *testing.T) {
 			}
 		}}
 	}
+	undone := failOn("panic", func() { panic(broken) })
+	survivor := must(client.Machine(ctx, "failing", undone))
+	is(t, second(survivor.Submit(ctx, []byte("panic"))), quorate.ErrAborted, "(panic: broken)")
+	equal(t, survivor.Read(ctx, func() { equal(t, string(undone.text), "saved") }), nil)
+	equal(t, survivor.Close(ctx), nil)
 	for _, failing := range []struct {
 		words string
 		state *journal
 	}{
 		{"cannot be loaded: broken", &journal{load: func(io.Reader) error { return broken }}},
-		{"panicked: broken", failOn("panicked: broken", func() { panic(broken) })},
 		{"ended its goroutine", failOn("ended its goroutine", runtime.Goexit)},
 	} {
 		machine := must(client.Machine(ctx, "failing", failing.state, quorate.Lease(200*time.Millisecond)))
@@ -151,7 +157,6 @@ func TestAFailureOfTheStateEndsTheInstance(t *testing.T) {
 			is(t, err, quorate.ErrInDoubt, failing.words)
 		}
 		<-machine.Done()
-		equal(t, strings.Contains(machine.Err().Error(), "at offset "), strings.HasPrefix(failing.words, "panicked"))
 		is(t, machine.Read(ctx, func() { t.Error("a read after the end") }), machine.Err(), failing.words)
 		err := second(machine.Submit(ctx, nil))
 		equal(t, err == machine.Err() && !errors.Is(err, quorate.ErrInDoubt), true)
@@ -163,7 +168,7 @@ func TestAFailedSaveOrLoadEndsNothing(t *testing.T) {
 	client, saves, loads := connect(t), 0, 0
 	state := &journal{before: func(step *quorate.Step, _ string) { equal(t, step.Time.Location(), time.UTC) }}
 	state.save = func(snapshot io.Writer) error {
-		if saves++; saves == 1 {
+		if saves++; saves == 2 { // after the initial state
 			panic("broken")
 		}
 		return second(snapshot.Write(state.text))
@@ -185,6 +190,42 @@ func TestAFailedSaveOrLoadEndsNothing(t *testing.T) {
 	}
 	equal(t, must(client.Machine(ctx, "careless", late)).Read(ctx, func() { equal(t, string(late.text), "ab") }), nil)
 	equal(t, late.hasWarned("unknown format"), true)
+}
+
+// versioned refuses the command "no", and notes the version of each other one.
+type versioned struct{ journal }
+
+func (v *versioned) Apply(step *quorate.Step, command []byte) []byte {
+	if string(command) == "no" {
+		step.Emit("unpublished", text("refused"))
+		return step.Refuse("never")
+	}
+	return v.journal.Apply(step, fmt.Append(command, step.Version))
+}
+
+func (v *versioned) OnQuery(request []byte) ([]byte, error) {
+	if len(request) == 0 {
+		return nil, errors.New("empty")
+	}
+	return v.text[:request[0]], nil
+}
+
+func (v *versioned) FrozenCopy() quorate.Saver { return &journal{text: slices.Clone(v.text)} }
+
+func TestACallerGetsResultsRefusalsAndAnswers(t *testing.T) {
+	machine := must(connect(t).Machine(ctx, "called", &versioned{}, quorate.Versions(1, 2)))
+	caller := must(connect(t).Caller(ctx, "called"))
+	equal(t, string(must(caller.Submit(ctx, []byte("v")))), "v2")
+	is(t, second(caller.Submit(ctx, []byte("no"))), quorate.ErrRefused, "never")
+	is(t, second(machine.Submit(ctx, []byte("no"))), quorate.ErrRefused, "never")
+	equal(t, string(must(caller.Query(ctx, []byte{2}))), "v2")
+	is(t, second(caller.Query(ctx, nil)), quorate.ErrRefused, "empty")
+	is(t, second(caller.Query(ctx, []byte{200})), quorate.ErrAborted, "out of range")
+	eventually(t, func() bool { return must(machine.Status()).Snapshot != 0 || machine.RequestSnapshot() != nil })
+	late := &versioned{}
+	equal(t, must(connect(t).Machine(ctx, "called", late, quorate.Versions(2, 2))).Read(ctx, func() { equal(t, string(late.text), "v2") }), nil)
+	equal(t, caller.Close(ctx), nil)
+	is(t, second(caller.Query(ctx, nil)), quorate.ErrClosed)
 }
 
 type misdeclared struct{ journal }

@@ -36,6 +36,7 @@ import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import quorate.BufferProducer;
+import quorate.Caller;
 import quorate.Client;
 import quorate.Consumer;
 import quorate.Election;
@@ -426,7 +427,7 @@ public final class BindingTest {
 
       @Override
       public void save(OutputStream out) throws IOException {
-        if (transfers.getAndIncrement() == 0) {
+        if (bytes.length != 0 && transfers.getAndIncrement() == 0) {
           throw new OutOfMemoryError("no room");
         }
         super.save(out);
@@ -486,9 +487,52 @@ public final class BindingTest {
     equal(elections.get(), 1L);
 
     QuorateException error = thrown(QuorateException.class, machine.submit("no number".getBytes(UTF_8))::join);
-    equal(List.of(error.inDoubt(), error.getCause().getClass()), List.of(true, NumberFormatException.class));
-    equal(thrown(QuorateException.class, machine.whenEnded()::join).getCause(), error.getCause());
+    equal(List.of(error.inDoubt(), error.code()), List.of(false, ErrorCode.ABORTED));
+    equal(machine.read(state -> state.bytes.length).join(), 2);
+
+    client.machine(log, Map.of(), new Bytes() {
+      @Override
+      public byte[] apply(byte[] command, Context context) {
+        return command;
+      }
+    }).submit("no number".getBytes(UTF_8)).join();
+    equal(thrown(QuorateException.class, machine.whenEnded()::join).code(), ErrorCode.CORRUPT);
     equal(thrown(QuorateException.class, () -> machine.submit(command)).inDoubt(), false);
+  }
+
+  void testMachineAnswersCallers() {
+    class Called extends Bytes {
+      @Override
+      public byte[] apply(byte[] command, Context context) {
+        if (command.length == 0) {
+          throw QuorateException.refused("empty in version " + context.version());
+        }
+        return super.apply(command, context);
+      }
+
+      @Override
+      public byte[] onQuery(byte[] request) {
+        return new byte[] {bytes[request[0]]};
+      }
+
+      @Override
+      public FrozenCopy frozenCopy() {
+        byte[] copy = bytes;
+        return out -> out.write(copy);
+      }
+    }
+
+    Called state = new Called();
+    Machine<Called> machine = client.machine(log, Map.of("versions", "1-2"), state);
+    try (Caller caller = client.caller(log)) {
+      equal(caller.submit("7".getBytes(UTF_8), "ada", 1).join(), "7".getBytes(UTF_8));
+      equal(thrown(QuorateException.class, caller.submit(new byte[0])::join).getMessage(), "empty in version 2");
+      equal(caller.query(new byte[] {6}).join(), new byte[] {state.bytes[6]});
+      equal(thrown(QuorateException.class, caller.query(new byte[] {7})::join).code(), ErrorCode.ABORTED);
+    }
+    machine.requestSnapshot();
+    until(() -> machine.status().snapshot() != 0);
+    equal(client.machine(log, Map.of("versions", 2), new Called()).read(late -> late.bytes).join(), state.bytes);
   }
 
   public static void main(String[] arguments) {

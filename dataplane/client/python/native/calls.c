@@ -373,6 +373,21 @@ FUNCTION(submit)
 	return code_of(error);
 }
 
+FUNCTION(query)
+{
+	const void *data;
+	size_t size_bytes;
+	uint64_t ticket;
+	int error;
+
+	if (!read_bytes(arguments[3], &data, &size_bytes))
+		return NULL;
+	error = quorate_machine_query(handle_of(arguments[0]), data, size_bytes, 0, &ticket);
+	if (error == QUORATE_OK && !store(arguments[1], ticket, arguments[2]))
+		return NULL;
+	return code_of(error);
+}
+
 FUNCTION(next_event)
 {
 	const struct quorate_event *event;
@@ -380,11 +395,11 @@ FUNCTION(next_event)
 
 	if (error == QUORATE_OK &&
 	    !append(arguments[1],
-		    py.build("iiNKKKKi", event->kind, event->error,
+		    py.build("iiNKKKKiI", event->kind, event->error,
 			     py.bytes(event->data, (ssize_t)event->size_bytes),
 			     (unsigned long long)event->ticket, (unsigned long long)event->offset,
 			     (unsigned long long)event->time_ns, (unsigned long long)event->epoch,
-			     event->wants_reply)))
+			     event->wants_reply, event->version)))
 		return NULL;
 	return code_of(error);
 }
@@ -423,9 +438,9 @@ PyObject *quorate_python_function(const char *name)
 #function, function, DP_PY_METH_FASTCALL, NULL                                     \
 	}
 	static struct py_method methods[] = {
-		METHOD(send_records), METHOD(collect),	  METHOD(transaction_send),
-		METHOD(emit),	      METHOD(fetch),	  METHOD(mark),
-		METHOD(submit),	      METHOD(next_event), METHOD(notify)};
+		METHOD(send_records), METHOD(collect), METHOD(transaction_send), METHOD(emit),
+		METHOD(fetch),	      METHOD(mark),    METHOD(submit),		 METHOD(query),
+		METHOD(next_event),   METHOD(notify)};
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 
 	(void)pthread_once(&once, find_python);

@@ -12,6 +12,7 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any, Literal, overload
 
+from ._caller import Caller
 from ._consumer import Consumer, Position
 from ._election import Election
 from ._errors import ConfigError, Error, UsageError, doubt_of
@@ -147,11 +148,19 @@ class Client:
     return self._adopt(Election(self, self._pump, log, {"name": name, "lease_ms": None if lease is None else _to_ms("lease", lease)}))
 
   def machine(self, log: str, state: S, *, name: str | None = None, lease: float | None = None, candidate: bool = True,
-              snapshot_bytes: int | None = None, digests: bool = True) -> Machine[S]:
-    """Run an instance of the state machine in a log with three partitions. `state` must be a new object, and only the machine may use it from now on."""
-    settings = {"name": name, "lease_ms": None if lease is None else _to_ms("lease", lease), "candidate": candidate, "snapshot_bytes": snapshot_bytes,
-                "digests": digests}
+              snapshot_bytes: int | None = None, digests: bool = True, versions: int | tuple[int, int] = 0) -> Machine[S]:
+    """Run an instance of the state machine in a log with three partitions. `state` must be a new object, and only the machine may use it from now on.
+
+    `versions` is the version of the code, or the lowest and the highest one that it supports.
+    """
+    settings: dict[str, Setting] = {
+      "name": name, "lease_ms": None if lease is None else _to_ms("lease", lease), "candidate": candidate, "snapshot_bytes": snapshot_bytes,
+      "digests": digests, "versions": "-".join(map(str, versions)) if isinstance(versions, (tuple, list)) else versions, "keep_initial": True}
     return self._adopt(Machine(self, self._pump, log, state, settings))
+
+  def caller(self, log: str) -> Caller:
+    """Submit commands and queries to a state machine whose instances run elsewhere."""
+    return self._adopt(Caller(self, self._pump, log))
 
   def outcome(self, id: str, timeout: float | None = None) -> State:
     """The final outcome of a transaction: COMMITTED, ABORTED or FORGOTTEN. This call decides an undecided transaction."""
@@ -222,7 +231,7 @@ class Client:
     stack = contextlib.AsyncExitStack()  # it runs every step, last first, even if one raises
     stack.push_async_callback(self._pump.close)
     resources = [reference() for reference in self._resources.valuerefs()]
-    categories: tuple[type[Resource], ...] = (Election, Member, Producer, Transactor, Machine)
+    categories: tuple[type[Resource], ...] = (Election, Member, Producer, Transactor, Machine, Caller)
     for category in categories:
       for resource in resources:
         if isinstance(resource, category):

@@ -7,7 +7,7 @@ import enum
 # enum quorate_error, which counts from 0.
 Code = enum.IntEnum("Code", """OK BUSY NOT_LEADER NO_QUORUM TIMED_OUT AGAIN MALFORMED CHECKSUM WRONG_VERSION FOREIGN UNKNOWN_GROUP STALE GAP EXPIRED DENIED
   TOO_LARGE OUT_OF_RANGE CONFIG LOCKED NOT_FOUND NO_DIRECT_IO PORT_TAKEN UNSUPPORTED NO_SPACE NO_MEMORY IO CORRUPT POISONED INTERRUPTED
-  CONFLICT FENCED ABORTED IN_DOUBT""", start=0)
+  CONFLICT FENCED ABORTED IN_DOUBT REFUSED""", start=0)
 
 
 class Error(Exception):
@@ -60,13 +60,19 @@ class Fenced(Error):
 
 
 class Aborted(Error):
-  """The nodes have aborted the transaction. Running it again may succeed."""
+  """The nodes have aborted the transaction. Running it again may succeed. From a state machine: its program has failed, without an effect."""
 
 
 class InDoubt(Error):
   """The transaction may be committed, so running it again may duplicate it. Client.outcome can tell."""
 
   id: str | None = None  # of the transaction; None: another thread closed the transactor during the commit
+
+
+class Refused(Error):
+  """Raise this in a state's `apply` or `on_query`, before it changes anything. Whoever has asked then gets it, with the same text."""
+
+  code = Code.REFUSED
 
 
 class UsageError(Error, RuntimeError):
@@ -81,7 +87,7 @@ _CLASSES: dict[int, type[Error]] = {
   Code.BUSY: Unavailable, Code.NO_QUORUM: Unavailable, Code.TIMED_OUT: Unavailable, Code.AGAIN: Timeout, Code.DENIED: Denied, Code.NOT_FOUND: NotFound,
   Code.UNKNOWN_GROUP: NotFound, Code.OUT_OF_RANGE: OutOfRange, Code.TOO_LARGE: TooLarge, Code.CONFIG: ConfigError, Code.FOREIGN: ConfigError,
   Code.UNSUPPORTED: Unsupported, Code.WRONG_VERSION: Unsupported, Code.CONFLICT: Conflict, Code.FENCED: Fenced, Code.ABORTED: Aborted,
-  Code.IN_DOUBT: InDoubt, Code.LOCKED: Unavailable}
+  Code.IN_DOUBT: InDoubt, Code.LOCKED: Unavailable, Code.REFUSED: Refused}
 
 
 def error_of(code: int, reason: str, in_doubt: bool = False, end: int | None = None) -> Error:

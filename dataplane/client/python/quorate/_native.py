@@ -108,6 +108,8 @@ FUNCTIONS: dict[str, tuple[type | None, ...]] = {
   "machine_sync": (c_uint64, c_void_p),
   "machine_set_timer": (c_int, c_void_p, c_uint64),
   "machine_reply": (c_int, c_void_p, c_char_p, c_size_t),
+  "machine_refuse": (c_int, c_void_p, c_char_p, c_size_t),
+  "machine_fail": (c_int, c_void_p, c_char_p),
   "machine_digest": (c_int, c_void_p, c_uint64),
   "machine_save": (c_int, c_void_p, c_char_p, c_size_t, c_int, POINTER(c_size_t)),
   "machine_end_save": (None, c_void_p, c_bool),
@@ -137,7 +139,9 @@ class Calls(NamedTuple):
   mark: Callable[[Address, int, int], int]
   # Takes a dict, an outcome, a command, its sender and its sequence. Adds the outcome to the dict, by ticket.
   submit: Callable[[Address, dict[int, Any], Any, bytes, bytes | None, int], int]
-  # Appends (kind, error, data, ticket, offset, time_ns, epoch, wants_reply) to the list.
+  # Likewise for a query, which has no sender.
+  query: Callable[[Address, dict[int, Any], Any, bytes], int]
+  # Appends (kind, error, data, ticket, offset, time_ns, epoch, wants_reply, version) to the list.
   next_event: Callable[[Address, list[Any]], int]
   notify: Callable[[Address, int], int]
 

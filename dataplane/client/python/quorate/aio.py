@@ -24,7 +24,7 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any, Generic, Literal, Self, TypeVar, cast, overload
 
-from . import _client, _consumer, _election, _machine, _member, _outcome, _producer, _transactor
+from . import _caller, _client, _consumer, _election, _machine, _member, _outcome, _producer, _transactor
 from ._consumer import Position, Record
 from ._election import Holder
 from ._errors import Timeout
@@ -36,7 +36,8 @@ from ._producer import Fence, Stored
 from ._pump import T, is_interruption, time_left
 from ._transactor import Part, State, Undecided
 
-__all__ = ["Client", "Consumer", "Delivery", "Election", "Machine", "Member", "Opening", "Outcome", "Producer", "Transaction", "Transactor", "connect"]
+__all__ = ["Caller", "Client", "Consumer", "Delivery", "Election", "Machine", "Member", "Opening", "Outcome", "Producer", "Transaction", "Transactor",
+           "connect"]
 
 TURN_CALLS = 512  # see _share_loop
 Kind = type[BaseException] | None
@@ -371,14 +372,10 @@ class Outcome(Generic[T]):
     return self.result().__await__()
 
 
-class Machine(_Mirror[_machine.Machine[S]]):
-  """The state's methods and the functions of `read` are plain functions. They run in the machine's own thread, so they never delay the event loop."""
+H = TypeVar("H", bound=_caller.Submitter)
 
-  def __init__(self, inner: _machine.Machine[S]) -> None:
-    super().__init__(inner)
-    self.log = inner.log
-    self._end = Outcome(inner._end, self._pump)
 
+class _Submitter(_Mirror[H]):
   async def submit(self, command: Data, *, sender: str | None = None, sequence: int = 0, timeout: float | None = None) -> Outcome[Any]:
     """Queue a command, waiting only for room. Await the outcome for the command's result."""
     self._calls_left -= 1
@@ -387,6 +384,25 @@ class Machine(_Mirror[_machine.Machine[S]]):
     outcome, attempt = self._inner._prepare_submit(command, sender, sequence)
     await self._pump.wait(None, attempt, timeout)
     return Outcome(outcome, self._pump)
+
+  async def close(self) -> None:
+    await self._inner._close()
+
+
+class Caller(_Submitter[_caller.Caller]):
+  async def query(self, request: Data, timeout: float | None = None) -> bytes:
+    outcome, attempt = self._inner._prepare_query(request)
+    await self._pump.wait(None, attempt, timeout)
+    return await Outcome(outcome, self._pump).result(timeout)
+
+
+class Machine(_Submitter[_machine.Machine[S]]):
+  """The state's methods and the functions of `read` are plain functions. They run in the machine's own thread, so they never delay the event loop."""
+
+  def __init__(self, inner: _machine.Machine[S]) -> None:
+    super().__init__(inner)
+    self.log = inner.log
+    self._end = Outcome(inner._end, self._pump)
 
   async def read(self, function: Callable[[S], T], timeout: float | None = None) -> T:
     return await Outcome(self._inner._read(function), self._pump).result(timeout)
@@ -403,9 +419,6 @@ class Machine(_Mirror[_machine.Machine[S]]):
 
   async def wait(self, timeout: float | None = None) -> None:
     await self._end.result(timeout)
-
-  async def close(self) -> None:
-    await self._inner._close()
 
 
 class Client(_Mirror[_client.Client]):
@@ -441,9 +454,12 @@ class Client(_Mirror[_client.Client]):
     return Opening(_at_once(lambda: self._inner.election(log, name=name, lease=lease)), Election)
 
   def machine(self, log: str, state: S, *, name: str | None = None, lease: float | None = None, candidate: bool = True,
-              snapshot_bytes: int | None = None, digests: bool = True) -> Opening[Machine[S]]:
+              snapshot_bytes: int | None = None, digests: bool = True, versions: int | tuple[int, int] = 0) -> Opening[Machine[S]]:
     return Opening(_at_once(lambda: self._inner.machine(log, state, name=name, lease=lease, candidate=candidate, snapshot_bytes=snapshot_bytes,
-                                                        digests=digests)), Machine)
+                                                        digests=digests, versions=versions)), Machine)
+
+  def caller(self, log: str) -> Opening[Caller]:
+    return Opening(_at_once(lambda: self._inner.caller(log)), Caller)
 
   async def outcome(self, id: str, timeout: float | None = None) -> State:
     return await self._inner._ask("outcome", timeout, id)

@@ -232,7 +232,7 @@ class Test(unittest.IsolatedAsyncioTestCase):
 
   async def test_aio_a_machine_survives_cancellations_and_a_slow_state(self):
     class Commands(list):
-      save = load = print  # too few commands for a snapshot
+      save = load = lambda *_: None  # too few commands for a snapshot
 
       def apply(self, command, _):
         if command == b"slow":

@@ -53,8 +53,9 @@ kinds! {
     Poisoned = 27: "A node's disk failed a write.",
     Conflict = 29: "The partition does not end at the expected offset.",
     Fenced = 30: "Another writer has taken the fence, the name or the partition.",
-    Aborted = 31: "The nodes have aborted the transaction.",
+    Aborted = 31: "The nodes have aborted the transaction, or a command has failed in all instances.",
     InDoubt = 32: "The transaction may or may not be committed.",
+    Refused = 33: "A state machine has refused a command or a query. The text is its reason.",
 }
 
 /// A failure. Its text names the cause and the next step.
@@ -71,6 +72,11 @@ pub(crate) struct Details {
 }
 
 impl Error {
+    /// The refusal that [`StateMachine::on_query`](crate::StateMachine::on_query) may return.
+    pub fn refused(reason: &str) -> Self {
+        Self::from_code(sys::QUORATE_REFUSED, reason.as_bytes())
+    }
+
     /// The class of the failure.
     pub fn kind(&self) -> ErrorKind {
         self.0.kind

@@ -3,10 +3,12 @@
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
+use std::ffi::{c_int, c_void};
 use std::io::{self, BufRead, BufWriter, Cursor, Write};
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::{Arc, Mutex};
 use std::task::{Poll, ready};
+use std::thread::{self, Scope};
 use std::time::SystemTime;
 use std::{mem, ptr};
 
@@ -21,10 +23,11 @@ use crate::{Error, ErrorKind, Message, Result, Wait};
 
 /// The application's part of a [`Machine`](crate::Machine).
 ///
-/// `apply` and `on_timer` must be deterministic: they may depend only on the state, the command and
+/// `apply`, `on_timer` and `on_switch` must be deterministic: they may depend only on the state, the command and
 /// the [`Context`]. Beware of the order of a `HashMap`. No method may wait for its own machine.
 pub trait StateMachine: Send + 'static {
-    /// Applies a command. The instance that has submitted it gets the result.
+    /// Applies a command. Whoever has submitted it gets the result. After a panic, `load` undoes the
+    /// command, and the machine skips it if all instances have panicked.
     fn apply(&mut self, command: &[u8], context: &mut Context<'_>) -> Vec<u8>;
 
     /// Writes the whole state. After an error or a panic, the instance warns and continues.
@@ -38,8 +41,21 @@ pub trait StateMachine: Send + 'static {
     /// The time of [`Context::set_timer`] has come. The timer is now unset.
     fn on_timer(&mut self, _context: &mut Context<'_>) {}
 
-    /// A hash of the state, asked after each command, timer and load. The instance ends with
-    /// [`ErrorKind::Corrupt`] if the elected one has another hash at the same offset. If the
+    /// Migrates the state to [`Context::version`].
+    fn on_switch(&mut self, _context: &mut Context<'_>) {}
+
+    /// Answers [`Caller::query`](crate::Caller::query). Return [`Error::refused`] to refuse it.
+    fn on_query(&self, _request: &[u8]) -> Result<Vec<u8>> {
+        Err(Error::new(ErrorKind::Unsupported, "the state has no on_query"))
+    }
+
+    /// Replaces `save` by a function with a copy of the state. Another thread runs it, while commands apply.
+    fn frozen_copy(&self) -> Option<FrozenCopy> {
+        None
+    }
+
+    /// A hash of the state, asked after each step and load. The instance ends with
+    /// [`ErrorKind::Corrupt`] if the majority has another hash at the same offset. If the
     /// snapshot has another one, the load has failed.
     /// If the machine uses digests, an instance is elected only once it has given one.
     fn digest(&self) -> Option<u64> {
@@ -58,11 +74,15 @@ pub trait StateMachine: Send + 'static {
     }
 }
 
-/// What a command or the timer may use besides the state. It is alike in all instances.
+/// Saves a copy of the state, as [`StateMachine::save`] would have.
+pub type FrozenCopy = Box<dyn FnOnce(&mut dyn Write) -> io::Result<()> + Send>;
+
+/// What a command, the timer or a switch may use besides the state. It is alike in all instances.
 #[derive(Debug)]
 pub struct Context<'a> {
     handle: &'a Handle<quorate_machine>,
     event: &'a quorate_event,
+    refusal: Option<String>,
 }
 
 impl Context<'_> {
@@ -74,6 +94,19 @@ impl Context<'_> {
     /// The cluster's time of this event. It never falls.
     pub fn time(&self) -> SystemTime {
         time_of(self.event.time_ns)
+    }
+
+    /// The version of the code that applies to this event.
+    pub fn version(&self) -> u32 {
+        self.event.version
+    }
+
+    /// Ends the command with [`ErrorKind::Refused`] and this reason. `apply` must have left the state
+    /// unchanged, and returns what this does. The command's outputs and its change of the timer are dropped.
+    pub fn refuse(&mut self, reason: &str) -> Vec<u8> {
+        assert!(self.event.kind == sys::QUORATE_EVENT_APPLY, "only apply can refuse");
+        self.refusal = Some(reason.to_owned());
+        Vec::new()
     }
 
     /// Appends a record to another log, exactly once. It fails alike in all instances.
@@ -98,13 +131,15 @@ pub(crate) struct Instance<S> {
 
 impl<S: StateMachine> Instance<S> {
     pub fn run(self, state: S) {
-        let Err(cause) = catch(None, || self.serve(state)).flatten();
+        let Err(cause) = catch(None, || thread::scope(|scope| self.serve(state, scope))).flatten();
         let mut waiting = lock(&self.waiting);
         let (commands, reads) = (mem::take(&mut waiting.commands), mem::take(&mut waiting.reads));
+        let queries = mem::take(&mut waiting.queries);
         waiting.end = Some(cause.clone());
         drop(waiting);
         commands.into_iter().for_each(|command| command.fulfil(Err(cause.clone().in_doubt(true))));
         reads.into_iter().for_each(|read| read(Err(cause.clone())));
+        queries.into_iter().for_each(|query| query.fulfil(Err(cause.clone())));
         // After a panic the event stays unfinished, so this publishes nothing of half a command.
         _ = self.handle.finish().wait_timeout(FINISH_LIMIT); // or the lease ends by itself
         drop(self.handle); // this also wakes the commands that wait for room
@@ -112,7 +147,7 @@ impl<S: StateMachine> Instance<S> {
         watchers.into_iter().flatten().for_each(|watcher| watcher.fulfil(Ok(())));
     }
 
-    fn serve(&self, mut state: S) -> Result<Infallible> {
+    fn serve<'a>(&'a self, mut state: S, scope: &'a Scope<'a, '_>) -> Result<Infallible> {
         let mut data = Vec::new();
         let mut is_whole = true; // false from an aborted load until the next complete one
         let mut synced = VecDeque::new();
@@ -120,13 +155,32 @@ impl<S: StateMachine> Instance<S> {
             let event = self.next(&mut data).inspect_err(|_| self.finish_event())?;
             let error = (event.error != sys::QUORATE_OK).then(|| Error::from_code(event.error, &data));
             match event.kind {
-                sys::QUORATE_EVENT_APPLY | sys::QUORATE_EVENT_TIMER => {
-                    catch(Some(event.offset), || self.apply(&mut state, &event, &data))?;
+                sys::QUORATE_EVENT_APPLY | sys::QUORATE_EVENT_TIMER | sys::QUORATE_EVENT_SWITCH => {
+                    catch(Some(event.offset), || self.apply(&mut state, &event, &data))
+                        .or_else(|panic| self.fail(panic))?;
                 }
-                sys::QUORATE_EVENT_DUPLICATE => self.answer(error.map_or_else(|| Ok(data.clone()), Err)),
+                sys::QUORATE_EVENT_QUERY => match catch(None, || state.on_query(&data)).flatten() {
+                    Ok(reply) => self.reply(sys::quorate_machine_reply, &reply),
+                    Err(error) if error.kind() == ErrorKind::Refused => {
+                        self.reply(sys::quorate_machine_refuse, error.to_string().as_bytes())
+                    }
+                    Err(error) if error.kind() == ErrorKind::Unsupported => {}
+                    Err(error) => self.fail(error)?,
+                },
+                sys::QUORATE_EVENT_DUPLICATE | sys::QUORATE_EVENT_RESULT => {
+                    self.answer(error.map_or_else(|| Ok(data.clone()), Err))
+                }
+                sys::QUORATE_EVENT_ANSWER => {
+                    let query = lock(&self.waiting).queries.pop_front();
+                    query.expect("each ticket has a query").fulfil(error.map_or_else(|| Ok(data.clone()), Err));
+                }
                 sys::QUORATE_EVENT_FAILED => self.answer(Err(Error::from_code(event.error, &data).in_doubt(true))),
                 sys::QUORATE_EVENT_SYNCED => synced.push_back(error),
-                sys::QUORATE_EVENT_SAVE => self.save(&state)?,
+                sys::QUORATE_EVENT_SAVE => match catch(None, || state.frozen_copy()) {
+                    Ok(Some(frozen)) => drop(scope.spawn(|| self.save(frozen))), // It fails only if the instance ends.
+                    Ok(None) => self.save(|output| state.save(output))?,
+                    Err(panic) => _ = Snapshot::new(self).conclude("save", Err(panic))?,
+                },
                 sys::QUORATE_EVENT_LOAD => is_whole = self.load(&mut state)?,
                 sys::QUORATE_EVENT_ELECTED => state.on_elected(event.epoch),
                 sys::QUORATE_EVENT_DEPOSED => state.on_deposed(),
@@ -177,30 +231,45 @@ impl<S: StateMachine> Instance<S> {
         command.expect("each ticket has a command").fulfil(result);
     }
 
+    /// If the data is too large, the library tells whoever has asked.
+    fn reply(&self, give: unsafe extern "C" fn(*mut quorate_machine, *const c_void, usize) -> c_int, data: &[u8]) {
+        // SAFETY: Locked.
+        self.handle.with(|raw, _| unsafe { give(raw, data.as_ptr().cast(), data.len()) });
+    }
+
+    /// Returns the failure if it ends the instance.
+    fn fail(&self, failure: Error) -> Result<()> {
+        let cause = c_string(&failure.to_string()).unwrap_or_default();
+        // SAFETY: Locked.
+        let code = self.handle.with(|raw, _| unsafe { sys::quorate_machine_fail(raw, cause.as_ptr()) });
+        if code == sys::QUORATE_OK { Ok(()) } else { Err(failure) }
+    }
+
     fn apply(&self, state: &mut S, event: &quorate_event, command: &[u8]) {
-        let mut context = Context { handle: &self.handle, event };
-        let reply = if event.kind == sys::QUORATE_EVENT_APPLY {
-            state.apply(command, &mut context)
-        } else {
-            state.on_timer(&mut context);
-            Vec::new()
-        };
-        if event.wants_reply {
-            // SAFETY: Locked. If the reply is too large, a duplicate gets STALE.
-            self.handle.with(|raw, _| unsafe { sys::quorate_machine_reply(raw, reply.as_ptr().cast(), reply.len()) });
+        let mut context = Context { handle: &self.handle, event, refusal: None };
+        let mut reply = Vec::new();
+        match event.kind {
+            sys::QUORATE_EVENT_APPLY => reply = state.apply(command, &mut context),
+            sys::QUORATE_EVENT_TIMER => state.on_timer(&mut context),
+            _ => state.on_switch(&mut context),
+        }
+        if let Some(reason) = &context.refusal {
+            self.reply(sys::quorate_machine_refuse, reason.as_bytes());
+        } else if event.wants_reply {
+            self.reply(sys::quorate_machine_reply, &reply);
         }
         if let Some(digest) = state.digest() {
             // SAFETY: Locked.
             self.handle.with(|raw, _| unsafe { sys::quorate_machine_digest(raw, digest) });
         }
         if event.ticket != 0 {
-            self.answer(Ok(reply));
+            self.answer(context.refusal.map_or(Ok(reply), |reason| Err(Error::refused(&reason))));
         }
     }
 
-    fn save(&self, state: &S) -> Result<()> {
+    fn save(&self, save: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Result<()> {
         let mut output = BufWriter::with_capacity(1 << 16, Snapshot::new(self));
-        let result = catch(None, || state.save(&mut output).and_then(|()| output.flush()));
+        let result = catch(None, || save(&mut output).and_then(|()| output.flush()));
         let (snapshot, _unwritten) = output.into_parts();
         let is_complete = snapshot.conclude("save", result);
         // SAFETY: Locked.

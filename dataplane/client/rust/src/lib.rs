@@ -32,6 +32,7 @@
 //! [`Machine::close`].
 
 mod builder;
+mod caller;
 mod client;
 mod connection;
 mod consumer;
@@ -47,11 +48,12 @@ mod transaction;
 mod wait;
 
 pub use builder::Builder;
+pub use caller::Caller;
 pub use client::Client;
 pub use consumer::{Consumer, Event, Position};
 pub use election::{Election, Holder};
 pub use error::{Error, ErrorKind, Result};
-pub use instance::{Context, StateMachine};
+pub use instance::{Context, FrozenCopy, StateMachine};
 pub use machine::{Machine, Status};
 pub use producer::{Fence, Producer, Stored};
 pub use promise::Delivery;

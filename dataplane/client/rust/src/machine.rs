@@ -3,13 +3,14 @@
 use std::collections::VecDeque;
 use std::ffi::{CStr, c_int};
 use std::future::poll_fn;
+use std::ops::RangeInclusive;
 use std::panic::{self, AssertUnwindSafe};
 use std::pin::pin;
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 use std::{fmt, ptr};
 
-use crate::builder::c_string;
+use crate::builder::{Settings, c_string};
 use crate::connection::{Connection, Handle, Object, Worker};
 use crate::error::{check, progress};
 use crate::instance::Instance;
@@ -29,7 +30,8 @@ pub(crate) struct Waiting<S> {
     /// In the order of their tickets, which is that of their events.
     pub commands: VecDeque<Promise<Vec<u8>>>,
     pub reads: VecDeque<Read<S>>,
-    /// Why the instance ends. Nothing joins the two queues once this is set.
+    pub queries: VecDeque<Promise<Vec<u8>>>,
+    /// Why the instance ends. Nothing joins the queues once this is set.
     pub end: Option<Error>,
     /// `None` once the thread has finished.
     pub watchers: Option<Vec<Promise<()>>>,
@@ -38,7 +40,7 @@ pub(crate) struct Waiting<S> {
 /// One instance of a replicated state machine. Share it between tasks in an `Arc`.
 ///
 /// A thread of its own runs the [`StateMachine`], so that a slow call does not cost the lease. An
-/// error that ends the instance, or a panic there, fails all waiting and later calls.
+/// error that ends the instance fails all waiting and later calls.
 pub struct Machine<S> {
     /// The thread owns the object, so that its end gives up the lease whatever handles remain.
     handle: Weak<Handle<quorate_machine>>,
@@ -70,22 +72,16 @@ impl Client {
     /// command. The settings are those of `quorate_machine_open`.
     pub fn machine<S: StateMachine>(&self, log: &str, state: S) -> Builder<Machine<S>> {
         let (connection, log) = (self.connection.clone(), log.to_owned());
-        Builder::new(async move |settings| {
-            // SAFETY: This function behaves as `open` requires.
-            let mut handle = unsafe { Handle::open(connection.clone(), sys::quorate_machine_open, &log, &settings) }?;
-            handle.finish_limit = Duration::ZERO; // the thread leaves before it drops the handle
-            let (commands, reads) = Default::default();
-            let waiting = Waiting { commands, reads, end: None, watchers: Some(Vec::new()) };
-            let (handle, waiting) = (Arc::new(handle), Arc::new(Mutex::new(waiting)));
-            let weak = Arc::downgrade(&handle);
-            let instance = Instance { handle, waiting: waiting.clone() };
-            let _thread = Worker::spawn("quorate-machine", move || instance.run(state))?;
-            Ok(Machine { handle: weak, waiting, _thread, connection })
-        })
+        Builder::new(async move |settings| Machine::open(connection, &log, &settings, state)).set("keep_initial", "yes")
     }
 }
 
 impl<S> Builder<Machine<S>> {
+    /// The versions of its code that the state machine supports; by default only 0.
+    pub fn versions(self, versions: RangeInclusive<u32>) -> Self {
+        self.set("versions", format!("{}-{}", versions.start(), versions.end()))
+    }
+
     /// What observers of the election see; by default `HOST:PID`.
     pub fn name(self, name: &str) -> Self {
         self.set("name", name)
@@ -98,6 +94,19 @@ impl<S> Builder<Machine<S>> {
 }
 
 impl<S: StateMachine> Machine<S> {
+    pub(crate) fn open(connection: Arc<Connection>, log: &str, settings: &Settings, state: S) -> Result<Self> {
+        // SAFETY: This function behaves as `open` requires.
+        let mut handle = unsafe { Handle::open(connection.clone(), sys::quorate_machine_open, log, settings) }?;
+        handle.finish_limit = Duration::ZERO; // the thread leaves before it drops the handle
+        let (commands, reads, queries) = Default::default();
+        let waiting = Waiting { commands, reads, queries, end: None, watchers: Some(Vec::new()) };
+        let (handle, waiting) = (Arc::new(handle), Arc::new(Mutex::new(waiting)));
+        let weak = Arc::downgrade(&handle);
+        let instance = Instance { handle, waiting: waiting.clone() };
+        let _thread = Worker::spawn("quorate-machine", move || instance.run(state))?;
+        Ok(Machine { handle: weak, waiting, _thread, connection })
+    }
+
     /// Submits a command, and returns the result of [`StateMachine::apply`].
     ///
     /// After a dropped future the command is in doubt: it may still apply, once. To wait again, use
@@ -139,6 +148,21 @@ impl<S: StateMachine> Machine<S> {
         // A future that waits for room must not keep an ended instance open.
         poll_fn(|context| pin!(self.handle()?.retry(attempt)).poll(context)).await?;
         Ok(Delivery(promise))
+    }
+
+    pub(crate) async fn query(&self, request: &[u8]) -> Result<Vec<u8>> {
+        let promise = Promise::new();
+        let attempt = |machine, _: &mut _| {
+            self.unless_ended(|waiting| {
+                let data = request.as_ptr().cast();
+                // SAFETY: Locked.
+                let taken =
+                    progress(unsafe { sys::quorate_machine_query(machine, data, request.len(), 0, ptr::null_mut()) });
+                taken.map_ok(|()| waiting.queries.push_back(promise.clone()))
+            })?
+        };
+        poll_fn(|context| pin!(self.handle()?.retry(attempt)).poll(context)).await?;
+        promise.await
     }
 
     /// Runs `function` on a state that has every command that any instance had applied before: a

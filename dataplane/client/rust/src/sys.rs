@@ -7,6 +7,7 @@ use std::ffi::{c_char, c_int, c_void};
 pub const QUORATE_OK: c_int = 0;
 pub const QUORATE_AGAIN: c_int = 5;
 pub const QUORATE_NOT_FOUND: c_int = 19;
+pub const QUORATE_REFUSED: c_int = 33;
 pub const QUORATE_TRANSACTION_COMMITTED: c_int = 2;
 pub const QUORATE_TRANSACTION_ABORTED: c_int = 3;
 pub const QUORATE_EVENT_APPLY: i32 = 1;
@@ -19,6 +20,10 @@ pub const QUORATE_EVENT_LOAD: i32 = 7;
 pub const QUORATE_EVENT_ELECTED: i32 = 8;
 pub const QUORATE_EVENT_DEPOSED: i32 = 9;
 pub const QUORATE_EVENT_WARNING: i32 = 10;
+pub const QUORATE_EVENT_RESULT: i32 = 11;
+pub const QUORATE_EVENT_ANSWER: i32 = 12;
+pub const QUORATE_EVENT_QUERY: i32 = 13;
+pub const QUORATE_EVENT_SWITCH: i32 = 14;
 pub const QUORATE_RECORD_PARTITION: u32 = 1;
 pub const QUORATE_RECORD_OPAQUE: u32 = 2;
 pub const QUORATE_RECORD_OFFSET: u32 = 4;
@@ -78,7 +83,7 @@ sized! {
     }
     struct quorate_event {
         kind: i32, error: i32, data: *const c_void, size_bytes: usize, ticket: u64, offset: u64,
-        time_ns: u64, epoch: u64, wants_reply: bool,
+        time_ns: u64, epoch: u64, wants_reply: bool, version: u32,
     }
     struct quorate_machine_status {
         applied: u64, end: u64, snapshot: u64, epoch: u64, left_ns: u64, unpublished_bytes: u64,
@@ -162,6 +167,9 @@ unsafe extern "C" {
     pub fn quorate_machine_emit(machine: *mut quorate_machine, log: *const c_char, record: *const quorate_record) -> c_int;
     pub fn quorate_machine_set_timer(machine: *mut quorate_machine, time_ns: u64) -> c_int;
     pub fn quorate_machine_reply(machine: *mut quorate_machine, data: *const c_void, size_bytes: usize) -> c_int;
+    pub fn quorate_machine_refuse(machine: *mut quorate_machine, reason: *const c_void, size_bytes: usize) -> c_int;
+    pub fn quorate_machine_fail(machine: *mut quorate_machine, cause: *const c_char) -> c_int;
+    pub fn quorate_machine_query(machine: *mut quorate_machine, data: *const c_void, size_bytes: usize, timeout_ms: c_int, ret_ticket: *mut u64) -> c_int;
     pub fn quorate_machine_digest(machine: *mut quorate_machine, digest: u64) -> c_int;
     pub fn quorate_machine_save(machine: *mut quorate_machine, data: *const c_void, size_bytes: usize, timeout_ms: c_int, ret_taken: *mut usize) -> c_int;
     pub fn quorate_machine_end_save(machine: *mut quorate_machine, is_complete: bool);

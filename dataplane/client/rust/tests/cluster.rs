@@ -446,6 +446,7 @@ fn cancelled_elections_keep_no_lease() {
 struct Tally {
     bytes: Vec<u8>,
     is_fragile: bool,
+    panics: bool,
     failed_loads: usize,
     warnings: Option<mpsc::Sender<String>>,
     /// An apply or a load waits for the sender's drop.
@@ -457,7 +458,7 @@ impl StateMachine for Tally {
         self.gate.iter().flatten().count();
         if let Some(log) = command.strip_prefix(b"emit ") {
             context.emit(&String::from_utf8_lossy(log), "before").unwrap();
-            assert!(!self.is_fragile, "half a command");
+            assert!(!self.panics, "half a command");
             context.emit(&String::from_utf8_lossy(log), "after").unwrap();
         }
         self.bytes.extend(command);
@@ -532,20 +533,69 @@ fn machines_keep_the_lease_during_a_slow_apply() {
 }
 
 #[test]
-fn machines_end_at_a_panic_and_publish_no_half_command() {
+fn machines_undo_a_panic_and_publish_no_half_command() {
     let client = connect();
-    let machine = ok(client.machine("three-panicking", fragile()).lease(5 * LONG));
-    wait_for(|| machine.is_elected());
+    let machine = ok(client.machine("three-panicking", Tally { panics: true, ..Tally::default() }));
+    ok(machine.submit("kept"));
     let error = machine.submit("emit one-outputs").wait().unwrap_err();
-    assert_eq!((error.kind(), error.is_in_doubt()), (ErrorKind::Application, true));
+    assert_eq!((error.kind(), error.is_in_doubt()), (ErrorKind::Aborted, false));
     assert!(error.to_string().contains("half a command"), "{error}");
+    assert_eq!(bytes_of(&machine), b"kept");
+    let sound = ok(client.machine("three-panicking", Tally::default()));
+    ok(sound.submit("emit one-outputs"));
     assert_eq!(
         [failure(machine.ended()), failure(machine.read(|_| ())), failure(machine.submit(""))],
-        [(error.kind(), false); 3]
+        [(ErrorKind::Corrupt, false); 3]
     );
-    let _successor = ok(client.machine("three-panicking", Tally::default())); // while the failed handle exists
     let mut outputs = ok(client.consumer("one-outputs").follow());
     assert_eq!([(); 2].map(|()| text(ok(outputs.next()).unwrap())), ["before", "after"]);
+}
+
+/// Refuses the command "no", and keeps the version of each other one.
+#[derive(Default)]
+struct Versions(Vec<u8>);
+
+impl StateMachine for Versions {
+    fn apply(&mut self, command: &[u8], context: &mut Context<'_>) -> Vec<u8> {
+        if command == b"no" {
+            return context.refuse("never");
+        }
+        self.0.extend(context.version().to_string().bytes());
+        self.0.clone()
+    }
+
+    fn on_query(&self, request: &[u8]) -> quorate::Result<Vec<u8>> {
+        let length = *request.first().ok_or(quorate::Error::refused("empty"))?;
+        Ok(self.0[..length.into()].to_vec())
+    }
+
+    fn frozen_copy(&self) -> Option<quorate::FrozenCopy> {
+        let copy = self.0.clone();
+        Some(Box::new(move |output| output.write_all(&copy)))
+    }
+
+    fn save(&self, _: &mut dyn Write) -> io::Result<()> {
+        unreachable!("the copy saves")
+    }
+
+    fn load(&mut self, input: &mut dyn BufRead) -> io::Result<()> {
+        self.0.clear();
+        input.read_to_end(&mut self.0).map(drop)
+    }
+}
+
+#[test]
+fn callers_get_results_refusals_and_answers() {
+    let machine = ok(connect().machine("three-called", Versions::default()).versions(1..=2));
+    let caller = ok(connect().caller("three-called"));
+    assert_eq!([ok(caller.submit("")), ok(caller.query([1]))], [b"2"; 2]);
+    let errors = [failure(caller.submit("no")), failure(machine.submit("no")), failure(caller.query(""))];
+    assert_eq!((errors, failure(caller.query([9]))), ([(ErrorKind::Refused, false); 3], (ErrorKind::Aborted, false)));
+    machine.request_snapshot().unwrap();
+    wait_for(|| machine.status().is_ok_and(|status| status.snapshot != 0));
+    assert_eq!(ok(ok(connect().machine("three-called", Versions::default()).versions(2..=2)).submit("")), b"22");
+    ok(caller.close());
+    assert_eq!(failure(caller.query("")), (ErrorKind::Closed, false));
 }
 
 #[test]

@@ -102,11 +102,11 @@ static void the_version_is_that_of_the_build(void **state)
 static void every_error_has_its_own_text(void **state)
 {
 	(void)state;
-	for (int error = 0; error <= QUORATE_IN_DOUBT; error++) {
+	for (int error = 0; error <= QUORATE_REFUSED; error++) {
 		for (int other = -1; other < error; other++)
 			assert_string_not_equal(quorate_strerror(error), quorate_strerror(other));
 	}
-	assert_string_equal(quorate_strerror(QUORATE_IN_DOUBT + 1), "unknown error");
+	assert_string_equal(quorate_strerror(QUORATE_REFUSED + 1), "unknown error");
 	assert_non_null(strstr(quorate_strerror(QUORATE_AGAIN), "poll"));
 }
 

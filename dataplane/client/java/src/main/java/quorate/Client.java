@@ -100,13 +100,20 @@ public final class Client implements AutoCloseable {
    * @throws IllegalArgumentException if another instance uses that object, or has changed it
    */
   public <S extends StateMachine> Machine<S> machine(String log, Map<String, ?> machineSettings, S state) {
+    Map<String, Object> all = new HashMap<>(machineSettings);
+    all.putIfAbsent("keep_initial", true);
     Claims.claim(Objects.requireNonNull(state, "state"));
     try {
-      return open(() -> new Machine<>(poller, log, machineSettings, state));
+      return open(() -> new Machine<>(poller, log, all, state));
     } catch (RuntimeException e) {
       Claims.release(state);
       throw e;
     }
+  }
+
+  /** Opens a caller of the state machine in this log. A later call reports a log that does not exist. */
+  public Caller caller(String log) {
+    return new Caller(open(() -> new Machine<>(poller, log, Map.of("caller", true), null)));
   }
 
   /** Deletes a partition's records before an offset, for good. After a timeout the trim may still take effect. */

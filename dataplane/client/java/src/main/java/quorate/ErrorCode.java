@@ -52,10 +52,12 @@ public enum ErrorCode {
   CONFLICT(29),
   /** Another writer has taken the partition's fence. */
   FENCED(30),
-  /** The transaction is aborted, or the state machine has ended. */
+  /** The transaction is aborted, a command has failed in all instances, or the instance has ended. */
   ABORTED(31),
   /** The transaction may or may not be committed. */
   IN_DOUBT(32),
+  /** A state machine has refused a command or a query. The exception's message is its reason. */
+  REFUSED(33),
   /** An error of a later library. The exception's message explains it. */
   UNKNOWN(-1);
 

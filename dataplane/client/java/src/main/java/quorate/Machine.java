@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -24,7 +25,7 @@ public final class Machine<S extends StateMachine> extends Handle {
   private static final long LEAVE_NANOS = TimeUnit.SECONDS.toNanos(2);
   private static final byte[] EMPTY = {};
 
-  private final S state;
+  private final S state; // null in a Caller
   private final Worker worker = new Worker(this, this::step);
   private final CompletableFuture<Void> ended;
 
@@ -38,7 +39,8 @@ public final class Machine<S extends StateMachine> extends Handle {
   private CompletableFuture<byte[]> submitter; // of the current event
 
   // The lock guards these. The library answers commands in order, and syncs too.
-  private final Queue<CompletableFuture<byte[]>> commands = new ArrayDeque<>();
+  private final Deque<CompletableFuture<byte[]>> commands = new ArrayDeque<>();
+  private final Queue<CompletableFuture<byte[]>> queries = new ArrayDeque<>();
   private final Queue<Read<?>> reads = new ArrayDeque<>();
   private boolean closing;
   private Throwable failure;
@@ -83,6 +85,11 @@ public final class Machine<S extends StateMachine> extends Handle {
     @Override
     public long timeNanos() {
       return event.getLong(Native.Event.TIME_NS);
+    }
+
+    @Override
+    public long version() {
+      return Integer.toUnsignedLong(event.getInt(Native.Event.VERSION));
     }
 
     @Override
@@ -139,6 +146,20 @@ public final class Machine<S extends StateMachine> extends Handle {
       Native.check(code);
       commands.add(future);
       poller.send(commands.size() - 1);
+    }
+    return future;
+  }
+
+  CompletableFuture<byte[]> query(byte[] request) {
+    CompletableFuture<byte[]> future = new Worker.Guarded<>(poller);
+    synchronized (poller) {
+      int code;
+      while ((code = Native.machineQuery(running(), arena.bytes(request), request.length)) == Native.AGAIN) {
+        poller.await(Poller.FOREVER);
+      }
+      Native.check(code);
+      queries.add(future);
+      poller.send(queries.size() - 1);
     }
     return future;
   }
@@ -233,7 +254,7 @@ public final class Machine<S extends StateMachine> extends Handle {
   }
 
   private void releaseState() {
-    if (!changedState) {
+    if (!changedState && state != null) {
       Claims.release(state);
     }
   }
@@ -246,12 +267,18 @@ public final class Machine<S extends StateMachine> extends Handle {
         poller.await(Poller.FOREVER);
       }
       if (closing) {
+        if (isOpen()) { // Only a further call finishes the last event, whose outputs and result then leave.
+          Native.machineLeave(enter());
+          Native.machineNext(enter(), eventAddress);
+        }
         return null;
       }
       int kind = event.getInt(Native.Event.KIND);
-      if (kind == Native.EVENT_DUPLICATE || kind == Native.EVENT_FAILED
+      if (kind == Native.EVENT_DUPLICATE || kind == Native.EVENT_FAILED || kind == Native.EVENT_RESULT
           || kind == Native.EVENT_APPLY && event.getLong(Native.Event.TICKET) != 0) {
         submitter = commands.remove();
+      } else if (kind == Native.EVENT_ANSWER) {
+        submitter = queries.remove();
       }
       long size = event.getLong(Native.Event.SIZE_BYTES);
       return size == 0 ? EMPTY : Native.bytes(event.getLong(Native.Event.DATA), size);
@@ -263,14 +290,12 @@ public final class Machine<S extends StateMachine> extends Handle {
     int code = event.getInt(Native.Event.ERROR);
     QuorateException error = code == Native.OK ? null : new QuorateException(ErrorCode.of(code),
         new String(data, StandardCharsets.UTF_8), kind == Native.EVENT_FAILED, null);
-    changedState |= kind == Native.EVENT_APPLY || kind == Native.EVENT_TIMER || kind == Native.EVENT_LOAD;
+    changedState |= kind == Native.EVENT_APPLY || kind == Native.EVENT_TIMER || kind == Native.EVENT_SWITCH
+        || kind == Native.EVENT_LOAD;
     switch (kind) {
-      case Native.EVENT_APPLY -> apply(data);
-      case Native.EVENT_DUPLICATE, Native.EVENT_FAILED -> answer(data, error);
-      case Native.EVENT_TIMER -> {
-        state.onTimer(context);
-        giveDigest();
-      }
+      case Native.EVENT_APPLY, Native.EVENT_TIMER, Native.EVENT_SWITCH -> takeStep(kind, data);
+      case Native.EVENT_DUPLICATE, Native.EVENT_FAILED, Native.EVENT_RESULT, Native.EVENT_ANSWER -> answer(data, error);
+      case Native.EVENT_QUERY -> answerQuery(data);
       case Native.EVENT_SYNCED -> noteSynced(error);
       case Native.EVENT_SAVE -> new Snapshots(this).save(state);
       case Native.EVENT_LOAD -> whole = new Snapshots(this).load(state) && giveDigest();
@@ -281,16 +306,78 @@ public final class Machine<S extends StateMachine> extends Handle {
     }
   }
 
-  private void apply(byte[] command) {
-    byte[] result = Objects.requireNonNullElse(state.apply(command, context), EMPTY);
+  private void takeStep(int kind, byte[] command) {
+    byte[] result = EMPTY;
+    QuorateException refusal = null;
+    try {
+      try {
+        switch (kind) {
+          case Native.EVENT_APPLY -> result = reply(state.apply(command, context));
+          case Native.EVENT_TIMER -> state.onTimer(context);
+          default -> state.onSwitch(context);
+        }
+      } catch (QuorateException e) {
+        refusal = refuse(e);
+      }
+      giveDigest();
+    } catch (Throwable e) {
+      if (!reportFailure(e)) {
+        throw e;
+      }
+      Poller.LOG.log(System.Logger.Level.ERROR, "a state machine has failed at offset " + context.offset(), e);
+      return;
+    }
+    if (submitter != null) {
+      answer(result, refusal);
+    }
+  }
+
+  private void answerQuery(byte[] request) {
+    try {
+      try {
+        reply(state.onQuery(request));
+      } catch (QuorateException e) {
+        if (e.code() != ErrorCode.UNSUPPORTED) {
+          refuse(e);
+        }
+      }
+    } catch (Throwable e) {
+      reportFailure(e);
+    }
+  }
+
+  /** If the result is too large, the library tells whoever has asked. */
+  private byte[] reply(byte[] returned) {
+    byte[] result = Objects.requireNonNullElse(returned, EMPTY);
     if (event.get(Native.Event.WANTS_REPLY) != 0) {
       synchronized (poller) {
-        Native.machineReply(enter(), arena.bytes(result), result.length); // if too large, a repeat gets STALE
+        Native.machineReply(enter(), arena.bytes(result), result.length);
       }
     }
-    giveDigest();
-    if (submitter != null) {
-      answer(result, null);
+    return result;
+  }
+
+  /** Throws the exception again, unless it is a refusal. */
+  private QuorateException refuse(QuorateException exception) {
+    if (exception.code() != ErrorCode.REFUSED) {
+      throw exception;
+    }
+    byte[] reason = exception.getMessage().getBytes(StandardCharsets.UTF_8);
+    call(machine -> Native.machineRefuse(machine, arena.bytes(reason), reason.length));
+    return exception;
+  }
+
+  /** Returns false if the instance ends. Otherwise a command's ticket comes again. */
+  private boolean reportFailure(Throwable cause) {
+    synchronized (poller) {
+      if (!isOpen() || Native.machineFail(enter(), arena.text(cause.toString().replace('\0', ' '))) != Native.OK) {
+        return false;
+      }
+      if (submitter != null) {
+        commands.addFirst(submitter);
+      }
+      submitter = null;
+      return true;
     }
   }
 
@@ -338,6 +425,7 @@ public final class Machine<S extends StateMachine> extends Handle {
       synced.addAll(reads);
       commands.forEach(future -> fail(future, cause, true));
       synced.forEach(read -> fail(read.future, cause, false));
+      queries.forEach(future -> fail(future, cause, false));
       if (failure == null) {
         Poller.POOL.execute(() -> ended.complete(null));
       } else {

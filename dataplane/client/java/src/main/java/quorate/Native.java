@@ -18,6 +18,7 @@ final class Native {
   static final int TRANSACTION_COMMITTED = 2, TRANSACTION_ABORTED = 3;
   static final int EVENT_APPLY = 1, EVENT_TIMER = 2, EVENT_DUPLICATE = 3, EVENT_FAILED = 4, EVENT_SYNCED = 5;
   static final int EVENT_SAVE = 6, EVENT_LOAD = 7, EVENT_ELECTED = 8, EVENT_DEPOSED = 9, EVENT_WARNING = 10;
+  static final int EVENT_RESULT = 11, EVENT_ANSWER = 12, EVENT_QUERY = 13, EVENT_SWITCH = 14;
   private static final int OLDEST_VERSION = 6000;
 
   private static boolean loaded;
@@ -54,7 +55,7 @@ final class Native {
 
   interface Event {
     int KIND = 8, ERROR = 12, DATA = 16, SIZE_BYTES = 24, TICKET = 32, OFFSET = 40, TIME_NS = 48, EPOCH = 56;
-    int WANTS_REPLY = 64, SIZEOF = 72;
+    int WANTS_REPLY = 64, VERSION = 68, SIZEOF = 72;
   }
 
   interface MachineStatus {
@@ -201,6 +202,9 @@ final class Native {
   static native int machineEmit(long handle, long log, long record);
   static native int machineSetTimer(long handle, long timeNs);
   static native int machineReply(long handle, long data, int size);
+  static native int machineRefuse(long handle, long reason, int size);
+  static native int machineFail(long handle, long cause);
+  static native int machineQuery(long handle, long data, int size);
   static native int machineDigest(long handle, long digest);
   static native int machineSave(long handle, long data, int size, long out);
   static native void machineEndSave(long handle, boolean isComplete);

@@ -1,5 +1,7 @@
 package quorate;
 
+import java.util.Objects;
+
 /** A failure. The message names the cause and the next step. */
 public final class QuorateException extends RuntimeException {
   private static final long serialVersionUID = 1;
@@ -17,6 +19,14 @@ public final class QuorateException extends RuntimeException {
     this.code = code;
     this.inDoubt = inDoubt;
     this.end = end;
+  }
+
+  /**
+   * {@return what a state machine throws to refuse a command or a query} It must not have changed its state. Whoever
+   * has asked gets the code REFUSED, and this reason as the message.
+   */
+  public static QuorateException refused(String reason) {
+    return new QuorateException(ErrorCode.REFUSED, Objects.requireNonNull(reason), false, null);
   }
 
   /** The same failure with a new stack trace. Any other cause has the code ABORTED. */

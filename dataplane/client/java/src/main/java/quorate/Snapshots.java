@@ -20,6 +20,27 @@ final class Snapshots {
   }
 
   void save(StateMachine state) throws IOException {
+    StateMachine.FrozenCopy frozen;
+    try {
+      frozen = state.frozenCopy();
+    } catch (RuntimeException | VirtualMachineError e) {
+      fail(e);
+      return;
+    }
+    if (frozen == null) {
+      write(state::save);
+      return;
+    }
+    Thread.ofPlatform().daemon().name("quorate-saver").start(() -> {
+      try {
+        write(frozen);
+      } catch (IOException | IllegalStateException | QuorateException e) {
+        Poller.LOG.log(System.Logger.Level.DEBUG, "the instance has ended during a snapshot", e);
+      }
+    });
+  }
+
+  private void write(StateMachine.FrozenCopy state) throws IOException {
     boolean complete = run(() -> {
       OutputStream stream = new BufferedOutputStream(new Sink(), PIECE_BYTES);
       state.save(stream);

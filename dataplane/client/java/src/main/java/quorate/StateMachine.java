@@ -7,17 +7,19 @@ import java.util.OptionalLong;
 
 /**
  * The application's part of a replicated state machine. A {@link Machine} calls one method at a time, and none of them
- * delays the renewal of its lease. They must not wait for a machine's futures. An exception ends the instance,
- * except in {@link #save} and {@link #load}.
+ * delays the renewal of its lease. They must not wait for a machine's futures.
  */
 public interface StateMachine {
-  /** What a command or the timer may use besides the state. It is valid only during that call. */
+  /** What a command, the timer or a switch may use besides the state. It is valid only during that call. */
   interface Context {
     /** {@return the offset of the command} */
     long offset();
 
     /** {@return the cluster's time in nanoseconds since 1970, which is the same in all instances and never falls} */
     long timeNanos();
+
+    /** {@return the version of the code that applies to this call} */
+    long version();
 
     /** Appends a record to another log, exactly once. */
     void emit(String log, LogRecord record);
@@ -29,8 +31,16 @@ public interface StateMachine {
     void setTimer(long timeNanos);
   }
 
+  /** A copy of the state. */
+  interface FrozenCopy {
+    /** As {@link StateMachine#save}. */
+    void save(OutputStream out) throws IOException;
+  }
+
   /**
-   * Applies a command. The effect may depend only on the state, the command and the context.
+   * Applies a command. The effect may depend only on the state, the command and the context. To refuse the command,
+   * throw {@link QuorateException#refused} before any change. After any other exception, {@link #load} undoes the
+   * command, and the machine skips it if all instances have failed.
    *
    * @return the result for the submitter; null means an empty one
    */
@@ -48,9 +58,22 @@ public interface StateMachine {
   /** Runs in all instances when the timer's time has come, under the rules of {@link #apply}. */
   default void onTimer(Context context) { }
 
+  /** Migrates the state to {@link Context#version}, under the rules of {@link #apply}. */
+  default void onSwitch(Context context) { }
+
+  /** Answers {@link Caller#query}, and changes nothing. It may throw {@link QuorateException#refused}. */
+  default byte[] onQuery(byte[] request) {
+    throw new QuorateException(ErrorCode.UNSUPPORTED, "the state has no onQuery", false, null);
+  }
+
+  /** {@return a copy that another thread saves in place of {@link #save}, while commands apply; or null} */
+  default FrozenCopy frozenCopy() {
+    return null;
+  }
+
   /**
-   * {@return a hash of the state, or none} It is asked for after each command, timer and load. An instance ends if its
-   * hash differs from the elected instance's, and a load fails if it differs from the snapshot's. If the machine uses
+   * {@return a hash of the state, or none} It is asked for after each step and load. An instance ends if its
+   * hash differs from the majority's, and a load fails if it differs from the snapshot's. If the machine uses
    * digests, an instance is elected only once it has given one.
    */
   default OptionalLong digest() {
