@@ -44,7 +44,7 @@ os.environ.update(QUORATE_LIBRARY=f"{LIBRARY}/libquorate.so.0", LD_LIBRARY_PATH=
 sys.path.insert(0, PYTHON)
 
 import quorate  # noqa: E402
-from quorate import _machine, _native  # noqa: E402
+from quorate import _caller, _native  # noqa: E402
 
 
 def read(*path):
@@ -115,7 +115,7 @@ def python_matches_the_headers():
   claims = [f"QUORATE_VERSION_NUMBER >= {_native.VERSION_NUMBER}"]
   claims += [f"QUORATE_NOTICE_{kind.upper()} == {flag}" for flag, kind in _native.NOTICES.items()]
   claims += [f"QUORATE_TRANSACTION_{state.name} == {state.value}" for state in quorate.State]
-  claims += [f"QUORATE_EVENT_{kind} == {getattr(_machine, kind)}" for kind in re.findall(r"^\tQUORATE_EVENT_(\w+)", HEADERS, re.M)]
+  claims += [f"QUORATE_EVENT_{kind} == {getattr(_caller, kind)}" for kind in re.findall(r"^\tQUORATE_EVENT_(\w+)", HEADERS, re.M)]
   claims += [f"QUORATE_TRANSACTION_ID_BYTES == {_native.TRANSACTION_ID_BYTES}"]
   for mirror in (_native.Position, _native.Part, _native.Undecided, _native.Holder, _native.MachineStatus):
     name = "struct quorate" + re.sub("(?=[A-Z])", "_", mirror.__name__).lower()
@@ -235,6 +235,21 @@ def go_example():
   said = run(f"{tap.BUILD}/control/quorate", "dev", "--temporary", "--", "sh", "-c", script, program, GORACE="atexit_sleep_ms=0",
              PATH=f"{tap.BUILD}/control:{os.environ['PATH']}")
   check(said.endswith("before: 0\nafter: 1\nbefore: 1\nafter: 2\n"), said)
+
+
+def go_keyed_store():
+  """Go's keyed store sets, compares, expires and watches, also in an instance that has loaded its snapshot"""
+  tap.need("go")
+  program = os.path.join(WORK, "kvctl")
+  go("build", "-race", "-buildvcs=false", "-o", program, cwd=f"{GO}/example/kv/kvctl")
+  script = r"""trap 'kill $(jobs -p)' EXIT; quorate machine create kv >&2; quorate log create kv.changes >&2
+    "$0" serve & "$0" put colour red; "$0" -if 0 put colour blue || echo refused; "$0" -if 1 put colour green
+    "$0" -ttl 4s put lock ada; exec 3< <(exec "$0" watch lock); trap "kill $! \$(jobs -p)" EXIT; read -r first <&3
+    quorate machine save kv >&2; kill %1; "$0" serve & read -r second <&3; echo "$first, $second"
+    "$0" get colour; "$0" delete colour; "$0" get colour"""
+  said = run(f"{tap.BUILD}/control/quorate", "dev", "--temporary", "--", "bash", "-ec", f"exec 2>/dev/null; {script}", program, GORACE="atexit_sleep_ms=0",
+             PATH=f"{tap.BUILD}/control:{os.environ['PATH']}")
+  check(said.endswith('1\nrefused\n2\n3\n3 true "ada", 4 false ""\n2 true "green"\n5\n0 false ""\n'), said)
 
 
 def echo_under_failover(nodes):
@@ -472,7 +487,7 @@ def transactions_manual(nodes):
 def make():
   logs = ("demo", "orders:partitions=4", "there", "back", "fenced:partitions=2", "jobs:partitions=2", "left:partitions=2", "right", "rows:partitions=2",
           "accounts:partitions=2", "words", "shouts", "signups", "elected", "awaited", "events", "awaited-store:partitions=3", "emitted", "unpublished",
-          "trimmed:partitions=2", *(f"{name}:partitions=3" for name in ("crowded", "echoes", "slow", "failing", "careless", "large")))
+          "trimmed:partitions=2", *(f"{name}:partitions=3" for name in ("crowded", "echoes", "slow", "failing", "careless", "called", "large")))
   with tap.running_cluster(logs=logs, security="required") as nodes, CLEANUP:
     for name in ("QUORATE_CREDENTIALS", "QUORATE_CONTEXT", "QUORATE_API"):
       os.environ.pop(name, None)
@@ -493,5 +508,5 @@ if __name__ == "__main__":
     *PYTHON_TESTS, pip_installs,
     *own_tests("Go", re.findall(r"func (Test(?!Echo|Growth)\w+)", read(GO, "tests/quorate_test.go") + read(GO, "tests/machine_test.go")), go_report,
                r"^--- PASS: NAME "),
-    go_matches_the_headers, go_manual, go_example, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database,
+    go_matches_the_headers, go_manual, go_example, go_keyed_store, transactions_manual, both_halves_end_alike, a_sweep_finishes_the_database,
     a_sweep_never_guesses, python_connections, go_connections, kills, growth, echo_under_failover], make)

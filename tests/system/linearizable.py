@@ -35,7 +35,7 @@ sys.path.insert(0, f"{tap.SOURCE}/dataplane/client/python")
 import quorate  # noqa: E402
 
 FOLDER = os.path.join(tap.SOURCE, "tests/system/linearizable")
-LOGS = ("store:partitions=3", "outputs", "copies")
+LOGS = ("store:partitions=3", "outputs", "copies", "kv:partitions=3", "kv.changes")
 ELECTION, COMMANDS, SNAPSHOTS = range(3)  # the store's partitions
 SETTINGS = {"dataplane": {"link": "host", "election_timeout_ms": "300", "heartbeat_ms": "60"}}
 PATIENCE_S = 60
@@ -249,6 +249,13 @@ def is_linearizable(found):
   equal(found["history"], "Ok", "the verdict, which history.html explains")
 
 
+def the_keyed_store_is_linearizable(found):
+  """the example's keyed store is linearizable through callers under the same faults, and a watch sees each change of its key"""
+  diag(str(keyed := found["keyed"]))
+  equal((keyed["history"], keyed["with_a_forgery"], keyed["is_watched"]), ("Ok", "Illegal", True), "the verdicts")
+  check(keyed["changes"] and keyed["conflicts"], "no change, or no conflict")
+
+
 def a_stale_read_is_found(found):
   """Porcupine rejects the same history together with the reads that have skipped the sync"""
   equal(found["with_peeks"], "Illegal", "the verdict")
@@ -333,4 +340,4 @@ if __name__ == "__main__":
       golang.download(FOLDER)  # while the network is still there
     lab.enter_network()
     os.environ["GOPROXY"] = "off"
-    tap.run([is_linearizable, a_stale_read_is_found, outputs_appear_once, the_trial_was_hard], trial)
+    tap.run([is_linearizable, the_keyed_store_is_linearizable, a_stale_read_is_found, outputs_appear_once, the_trial_was_hard], trial)

@@ -4,26 +4,29 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/anishathalye/porcupine"
 	"quorate.invalid/quorate.git/dataplane/client/go"
 )
 
+func partition(operations []porcupine.Operation, keyOf func(input any) string) [][]porcupine.Operation {
+	byKey := map[string][]porcupine.Operation{}
+	for _, operation := range operations {
+		key := keyOf(operation.Input)
+		byKey[key] = append(byKey[key], operation)
+	}
+	return slices.Collect(maps.Values(byKey))
+}
+
 // model is one register for each key. Every operation returns the value that it finds.
 var model = porcupine.Model{
-	Partition: func(operations []porcupine.Operation) (parts [][]porcupine.Operation) {
-		byKey := map[string][]porcupine.Operation{}
-		for _, operation := range operations {
-			key := operation.Input.(request).Key
-			byKey[key] = append(byKey[key], operation)
-		}
-		for _, part := range byKey {
-			parts = append(parts, part)
-		}
-		return parts
+	Partition: func(operations []porcupine.Operation) [][]porcupine.Operation {
+		return partition(operations, func(input any) string { return input.(request).Key })
 	},
 	Init: func() any { return "" },
 	Step: func(value, input, found any) (bool, any) {
@@ -124,7 +127,7 @@ func forge(outputs []output) [][]output {
 }
 
 // judge prints its findings as JSON. If the history is not linearizable, it draws it as a web page.
-func judge(client *quorate.Client, h *history, picture string) {
+func judge(client *quorate.Client, h *history, picture string, keyed map[string]any) {
 	limit := patience + time.Since(h.began)
 	outputs := readOutputs(client, outputLogs[0], limit)
 	settled := settle(h.operations, outputs)
@@ -152,6 +155,7 @@ func judge(client *quorate.Client, h *history, picture string) {
 		"outputs":         fmt.Sprint(checkOutputs(h.operations, outputs)),
 		"copies_agree":    reflect.DeepEqual(outputs, readOutputs(client, outputLogs[1], limit)),
 		"forgeries_found": forged,
+		"keyed":           keyed,
 		"counts":          h.counts,
 	}))
 }

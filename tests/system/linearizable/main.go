@@ -62,8 +62,10 @@ func main() {
 	case "serve":
 		serve(connect(), os.Args[4], os.Args[5:])
 	case "call":
+		client := connect()
+		judgeKeyed := callKeyedStore(client)
 		history := callUntilEndOfInput(os.Args[4], os.Args[6:])
-		judge(connect(), history, os.Args[5])
+		judge(client, history, os.Args[5], judgeKeyed())
 	case "time":
 		timeCommands(connect())
 	}

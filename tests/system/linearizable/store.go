@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"quorate.invalid/quorate.git/dataplane/client/go"
+	"quorate.invalid/quorate.git/dataplane/client/go/example/kv"
 )
 
 const tick = 100 * time.Millisecond
@@ -187,6 +188,7 @@ func serve(client *quorate.Client, socket string, settings []string) {
 	}
 	i := &instance{store: &store{contents: contents{Values: map[string]string{}}}}
 	i.machine = must(client.Machine(ctx, "store", i.store, options...))
+	keyed := must(client.Machine(ctx, "kv", kv.NewStore("kv"), options...))
 	_ = os.Remove(socket) // of a killed instance
 	listener := must(net.Listen("unix", socket))
 	go func() {
@@ -198,6 +200,8 @@ func serve(client *quorate.Client, socket string, settings []string) {
 	select {
 	case <-i.machine.Done():
 		log.Fatal(i.machine.Err())
+	case <-keyed.Done():
+		log.Fatal(keyed.Err())
 	case <-terminated.Done():
 		check(client.Close(ctx))
 	}
