@@ -144,7 +144,7 @@ def figures(lines: str, load: Load, records: int) -> Figures:
     raise TooShort(f"{load.seconds:g} s are too short for this load: raise --seconds")
   return {"per_s": done * records / load.seconds,
           **{f"p{rank}_us": waits[math.ceil(len(waits) * rank / 100) - 1] / 1e3 for rank in (50, 99)},
-          "verified": len(batches) * records, "batch_records": records}
+          "longest_us": waits[-1] / 1e3, "verified": len(batches) * records, "batch_records": records}
 
 
 def client(program: str, addresses: list[str], load: Load) -> Figures:
@@ -533,6 +533,10 @@ def build_harness(build: str, name: str) -> None:
     run("cc", "-O2", "-Wall", "-Wextra", "-o", program, "libraft.c", "-lraft", "-luv")
   elif name in ("etcd", "redis"):
     run("go", "build", "-o", program, "load.go", f"{name}.go", GO111MODULE="off", GOPATH=GOPATH)
+  elif name in ("callers", "instance"):
+    library = os.path.abspath(os.path.join(build, "dataplane/client"))
+    run("go", "build", "-buildvcs=false", "-o", program, *["load.go"] * (name == "callers"), f"{name}.go", CGO_ENABLED="1", PKG_CONFIG_PATH=library,
+        CGO_LDFLAGS=f"-Wl,-rpath,{library}")
   elif name == "kafka_lines":
     build_with_modules(program, f"{name}.go")
   else:

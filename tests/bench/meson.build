@@ -23,6 +23,9 @@ bench_tests = {
 wire_exe = executable('wire', 'wire.c', dependencies: qr_base_dep) # for `scripts/bench network`
 floor_exe = executable('floor', 'floor.c', dependencies: [qr_seal_dep, qr_store_format_dep]) # for `scripts/bench network`
 bare_disk_exe = executable('bare_disk', 'bare_disk.c', dependencies: [qr_base_dep, uring_dep]) # for `scripts/bench tail`
+calls_exe = executable('calls', 'calls.c', # for `scripts/bench callers`
+  include_directories: include_directories('../../dataplane/client'),
+  link_with: libquorate.get_shared_lib())
 interfaces_load_exe = executable('interfaces_load', 'interfaces/load.c', # for `scripts/bench interfaces`
   include_directories: [qr_include, include_directories('../../dataplane/client')],
   link_with: libquorate.get_shared_lib())

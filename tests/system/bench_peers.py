@@ -50,7 +50,7 @@ def counting():
     lines = "".join(f"{sent} {acked}\n" for sent, acked in batches)
     load = peers.Load(64, 8, 1, 2, 4)
     equal(peers.figures(lines, load, 4),
-          {"per_s": 101 * 4 / 2, "p50_us": 50, "p99_us": 99, "verified": 103 * 4, "batch_records": 4}, "figures")
+          {"per_s": 101 * 4 / 2, "p50_us": 50, "p99_us": 99, "longest_us": 2e6, "verified": 103 * 4, "batch_records": 4}, "figures")
     equal(peers.figures(f"{second} {second + 1000}\n{3 * second - 1} {5 * second - 1}", load, 4)["p99_us"], 2e6,
           "p99 with a batch that ends after the measured time")
     equal([peers.figures(f"{second} {second + 1000} {5 * second}", load, 1)[name] for name in ("per_s", "p50_us")],

@@ -36,6 +36,7 @@ import org.agrona.concurrent.AgentInvoker;
 import org.agrona.concurrent.IdleStrategy;
 import org.agrona.concurrent.NoOpLock;
 import org.agrona.concurrent.UnsafeBuffer;
+import quorate.Caller;
 import quorate.Client;
 import quorate.Machine;
 import quorate.StateMachine;
@@ -156,24 +157,25 @@ public final class KeyValue implements StateMachine {
 
   // Usage: java 'KeyValue$OnQuorate' ENDPOINTS CLUSTER LEASE_MS member|client
   public static final class OnQuorate extends Load {
-    private Machine<KeyValue> machine;
+    private Caller caller;
 
     public static void main(String[] arguments) throws InterruptedException {
-      boolean isMember = arguments[3].equals("member");
-      OnQuorate load = new OnQuorate();
-      load.machine = Client.connect(arguments[0], arguments[1]).machine("store", Map.of("lease_ms", arguments[2], "candidate", isMember), new KeyValue());
-      load.machine.read(state -> 0).join();
-      if (isMember) {
+      Client client = Client.connect(arguments[0], arguments[1]);
+      if (arguments[3].equals("member")) {
+        Machine<KeyValue> machine = client.machine("store", Map.of("lease_ms", arguments[2]), new KeyValue());
+        machine.read(state -> 0).join();
         System.out.println("ready");
-        load.machine.whenEnded().join();
+        machine.whenEnded().join();
       } else {
+        OnQuorate load = new OnQuorate();
+        load.caller = client.caller("store");
         load.serve();
       }
     }
 
     private void submit() {
       while (wantsCommand())
-        machine.submit(nextCommand()).whenComplete(this::onResult);
+        caller.submit(nextCommand()).whenComplete(this::onResult);
     }
 
     private synchronized void onResult(byte[] result, Throwable problem) {

@@ -8,7 +8,10 @@ require (
 	github.com/nats-io/nats.go v1.56.0
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kmsg v1.15.2
+	quorate.invalid/quorate.git/dataplane/client/go v0.0.0
 )
+
+replace quorate.invalid/quorate.git/dataplane/client/go => ../../../dataplane/client/go
 
 require (
 	github.com/antithesishq/antithesis-sdk-go v0.9.0-default-no-op // indirect
