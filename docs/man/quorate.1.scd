@@ -277,6 +277,38 @@ Many commands have these options:
 	Print a transaction's final outcome, and decide it first if it is undecided. The transaction commits if all its parts are prepared. Otherwise it aborts, even if its program is still running. The exit status is 6 if the cluster has forgotten the outcome. \--force is for a transaction with a partition that is lost for good. If the nodes cannot decide, it gives your verdict to the parts in all other partitions. Should the lost partition return, its part may end the other way.
 	- *--force*=_commit|abort_: the verdict, if a lost partition keeps the nodes from one
 
+*machine create* _LOG_
+	Create the log of a state machine, so that commands may arrive before its first instance. An existing log with three partitions is adopted, if only partition 1 has records. To choose replicas or nodes, run 'quorate log create LOG --partitions 3' first.
+
+*machine describe* _LOG_ [*--watch*]
+	Show a state machine's version, snapshots and instances. Exit 3 if it is halted. LAG counts the records that an instance has yet to apply. CALLERS says whether it answers them.
+
+*machine submit* _LOG [COMMAND]_
+	Submit a command to a state machine, and print its result. Without COMMAND, all of standard input is the command. The exit code is 4 if the machine refuses it, 5 if it fails in all instances, and 6 if it may or may not apply. With --id, a repetition is safe, and prints the first result.
+	- *--id*=_ID_: apply the command only once within five minutes
+
+*machine query* _LOG [QUERY]_
+	Let a state machine answer a query, and print the result. This writes nothing. Without QUERY, all of standard input is the query.
+
+*machine skip* _LOG OFFSET_ [*--yes*]
+	Let a halted state machine skip the command that it fails at, or that crashes or hangs its instances. The command then has no effect. If an instance that has died had applied it, this takes back what its callers have seen. The skip is void if a live instance applies the command. Restart the instances that hang.
+	- *--timer*: skip the timer before that record, if it crashes or hangs
+
+*machine switch* _LOG VERSION_ [*--yes*]
+	Switch a state machine to a higher version of its code, at one offset in all instances. Every running instance must support the version. Afterwards, code without it cannot run.
+
+*machine keep* _LOG TIME_ [*--yes*]
+	Keep a state machine's commands for at least so long, even if snapshots have replaced them. 0 ends that. 'quorate read LOG/1' prints the commands, among the library's own records.
+
+*machine save* _LOG_
+	Let an instance of a state machine save a snapshot, and wait for it.
+
+*machine export* _LOG_
+	Print a state machine's latest snapshot, as its program has saved it.
+
+*machine reject* _LOG_ [*--yes*]
+	Discard a state machine's latest snapshot, so that new instances load the previous one. Instances that have loaded the snapshot end. Stop the instance that has saved it first.
+
 *elect* _LOG[/PARTITION] [-- COMMAND...]_
 	Run a command on one machine at a time. The others wait, and take over when it ends.
 

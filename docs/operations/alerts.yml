@@ -380,6 +380,16 @@ groups:
           description: >-
             The log grows until the disks are full. 'quorate status' names the cause and the next step.
 
+      - alert: QuorateMachineDown
+        expr: quorate_replica_machine_down > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "the state machine {{ $labels.log }} applies no commands"
+          description: >-
+            It is halted, or has no instance. 'quorate machine describe' names the cause and the next step.
+
       - alert: QuorateDiskSlow
         expr: >-
           histogram_quantile(0.99, sum by (cluster, node, le) (rate(quorate_device_write_duration_seconds_bucket[5m]))) > 0.02
