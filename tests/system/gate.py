@@ -90,7 +90,8 @@ def matrix(site):
     for route in routes:
         rule = route[2]["x-rule"]
         check(route[0] != "/v1/archive" or route[1] == "get" or rule == "identity:admin", "enabling and disabling the archive differ")
-        check(route[1] == "get" or not rule.endswith((":read", ":see")), f"{route[:2]} changes, by the rule {rule}")
+        is_query = route[2]["operationId"] == "queryMachine"  # It needs a body.
+        check(route[1] == "get" or is_query or not rule.endswith((":read", ":see")), f"{route[:2]} changes, by the rule {rule}")
         for name, api in apis.items():
             answer = try_route(api, route, site.values)
             what = f"{name}: {route[1]} {route[0]} ({rule}): {answer}"

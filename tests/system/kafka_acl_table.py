@@ -48,7 +48,8 @@ KAFKA = table([
 # Logins, and lists that are empty here. Their contents come from HTTP routes, with the rights of those.
 UNTRIED = {"sasl_handshake", "sasl_authenticate", "list_partition_reassignments"}
 HTTP = table([
-  ("getLog getMembers getElection", (T, DESCRIBE)), ("appendRecords", (T, WRITE)), ("readRecords", (T, READ)), ("createLog", (T, CREATE)),
+  ("getLog getMembers getElection", (T, DESCRIBE)), ("appendRecords submitCommand", (T, WRITE)), ("readRecords queryMachine", (T, READ)),
+  ("createLog", (T, CREATE)),
   ("deleteLog trimLog", (T, DELETE)), ("alterLog", (T, ALL)), ("getConsumerGroup setConsumerGroup", (G, READ), (T, READ)),
   ("deleteConsumerGroup", (G, DELETE), (T, READ))])
 

@@ -14,6 +14,7 @@ import urllib.parse
 from kafka.protocol.admin import ListGroupsRequest
 
 import tap
+import bank
 import callers
 import kafka_security
 import services
@@ -38,6 +39,7 @@ TEXT = {"type": "string"}
 ACTIONS = ["Lookup", "Register", "Call", "Monitor"]
 BODIES = {"appendRecords": {"items": {"properties": {"data": TEXT}, "required": ["data"]}},
           "runTransaction": {"items": {"properties": {"log": TEXT, "data": TEXT}, "required": ["log", "data"]}},
+          "submitCommand": {"properties": {}}, "queryMachine": {"properties": {}},
           "soap": {"properties": {"action": {"enum": ACTIONS}, "service_name": TEXT}, "required": ["action", "service_name"]}}
 CLUSTERS_RULES = ("nodes:", "identity:", "audit:", "gateway")
 OPEN_RULES = ("public", "login", "oauth")
@@ -56,6 +58,7 @@ def inputs(site):
   address = f"127.0.0.1:{site.upstream.port}"
   table = {
     "log": logs, "logs": logs, "confirm": logs, "createLog.log": logs._replace(own=["team-new"]), "restoreLog.as": logs._replace(own=["team-copy"]),
+    "submitCommand.log": logs._replace(own=["team-machine"]), "queryMachine.log": logs._replace(own=["team-machine"]),
     "consumer_group": groups, "readRecords.group": groups, "group": Values([], [site.foreign_group]), "first_group": Values([], [3_000_000_000]),
     "service": Values(["team-web"], ["rival-web"]), "service_name": Values(["team-web"], ["rival-web"]), "after": Values(["a"], ["rival"]),
     "operation": Values([site.operations["team-a"]], [site.operations["rival"]]),
@@ -215,7 +218,9 @@ def running():
     site.group_alias = wait_for(lambda: {name: alias for alias, name in site.admin.get("/v1/names")["names"].items()}.get(LONG_GROUP), 60, "the group's name")
     site.secrets = re.compile("|".join(map(re.escape, ("rival", site.log_alias, site.group_alias, *INTERNAL[:3]))))
     site.soap_space = re.search(r'targetNamespace="([^"]+)"', site.admin.send("get", "/soap?wsdl").body.decode()).group(1)
-    yield site
+    site.nodes.quorate("machine", "create", "team-machine")
+    with bank.connect(site) as client, client.machine("team-machine", bank.Ledger()):
+      yield site
 
 
 def others_things(site):
