@@ -167,7 +167,8 @@ static bool may_dispute(const struct dp_instance *instance, const struct dp_rece
 		dp_rules_find(&instance->rules, record->label.author);
 	bool is_live = accused != NULL && accused->until == DP_LIVE;
 
-	return instance->attendance.is_member &&
+	/* A vote needs a third member. */
+	return instance->attendance.is_member && instance->rules.count >= 2u + (accused != NULL) &&
 	       record->time_ns + (is_live ? RECENT_NS : 0) >= instance->attendance.first_time_ns;
 }
 
