@@ -31,7 +31,8 @@ LEASE_S = 0.5
 class Chain:
   """The state is the latest step: a count, and a hash of all commands and timers with their offsets and times. Each step is also an output."""
 
-  def __init__(self):
+  def __init__(self, end=None):
+    self.end, self.step_at_end = end, None  # an offset, and the state before the first step from there on
     self.step = b"0 start"
     self.steps = {}  # by count: those that this instance has applied
     self.save_times = []
@@ -40,6 +41,8 @@ class Chain:
     return int(self.step.split()[0])
 
   def advance(self, cause, context):
+    if self.end is not None and context.offset >= self.end:
+      self.step_at_end = self.step_at_end or self.step
     digest = hashlib.md5(b"%b %d %d %b" % (self.step, context.offset, context.time_ns, cause)).hexdigest()
     self.step = f"{self.count() + 1} {digest}".encode()
     self.steps[self.count()] = self.step
@@ -56,7 +59,8 @@ class Chain:
     context.set_timer(context.time_ns + TIMER_NS)
 
   def save(self, stream):
-    self.save_times.append(time.time())
+    if self.count():  # The initial state goes into no snapshot.
+      self.save_times.append(time.time())
     stream.write(BALLAST + self.step)
 
   def load(self, stream):
@@ -126,12 +130,15 @@ def save(machine, command):
 def continue_machine(client, history, log="machine"):
   """Check that a new instance holds a prefix of the history, and that the machine works on. Returns that prefix, and the later steps."""
   wait_for_data(lambda: not client.undecided(), 60, "all transactions are decided")
-  with client.machine(log, Chain(), candidate=False) as observer:
-    count, step = observer.read(lambda chain: (chain.count(), chain.step), 60)
+  end = client.offsets(log)[1].stop
+  with client.machine(log, Chain(end), candidate=False) as observer:  # The overdue timer fires before the record by which it joins.
+    step = observer.read(lambda chain: chain.step_at_end or chain.step, 60)
+  count = int(step.split()[0])
   prefix, chain = history[:count], Chain()
   equal(step, prefix[-1], "the restored state")
   with client.machine(log, chain, lease=LEASE_S) as machine:
     last = save(machine, "stop timer")
+  check(last - count - 1 <= client.offsets(log)[1].stop - end, "the timer has fired more than once for a record")
   wait_for_data(lambda: not client.undecided(), 60, "the last outputs are decided")
   return prefix, [chain.steps[number + 1] for number in range(count, last)]
 
@@ -145,7 +152,7 @@ def check_cluster(nodes, load, count_min):
   nodes.kill_all()
   tap.diag(f"{len(prefix)} of {len(load.history())} steps were restored")
   check(len(prefix) >= count_min, f"{count_min} steps were acknowledged in time")
-  check(len(later) == 2 or len(prefix) == len(load.history()), "the timer has not fired once")
+  check(len(later) >= 2 or len(prefix) == len(load.history()), "the timer has not fired")
   check(published == prefix + later, f"{len(published)} outputs, {len(set(published))} of them different, for {len(prefix + later)} steps")
 
 
