@@ -568,11 +568,12 @@ unsigned dp_client_poll(struct dp_client *client, qr_ns now_ns, struct dp_client
 
 	client->now_ns = now_ns;
 	poll_channels(&turn);
+	/* The leader drops an instance's results after the check-in by which it leaves. */
+	dp_mailbox_poll(&turn);
 	for (uint32_t i = 0; i < client->pending_end; i++) {
 		if (client->pending[i].used)
 			dp_pending_poll(&client->pending[i], &turn);
 	}
-	dp_mailbox_poll(&turn);
 	dp_flows_poll(&turn);
 	dp_scheduler_poll(&client->scheduler, &turn);
 	end_all_shared(&turn);

@@ -500,6 +500,24 @@ public final class BindingTest {
     equal(thrown(QuorateException.class, () -> machine.submit(command)).inDoubt(), false);
   }
 
+  void testMachineAnswersTheCallThatACloseOvertakes() {
+    CountDownLatch entered = new CountDownLatch(1);
+    List<Machine<Bytes>> machines = new CopyOnWriteArrayList<>();
+    machines.add(client.machine(log, Map.of(), new Bytes() {
+      @Override
+      public byte[] apply(byte[] command, Context context) {
+        entered.countDown();
+        until(() -> !machines.getFirst().isElected()); // The close has begun.
+        return command;
+      }
+    }));
+    until(machines.getFirst()::isElected);
+    CompletableFuture<byte[]> result = client.caller(log).submit(new byte[] {7});
+    until(() -> entered.getCount() == 0);
+    machines.getFirst().close();
+    equal(result.join(), new byte[] {7});
+  }
+
   void testMachineAnswersCallers() {
     class Called extends Bytes {
       @Override
