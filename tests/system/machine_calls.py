@@ -88,6 +88,10 @@ def over_http(site):
     equal([post(ada, "commands", *arguments) for arguments in ((b"11", "k"), (b"-500",), (b"five",))],
           [(409, "id-taken"), (422, "refused"), (422, "program-failed")], "the problems")
     equal((post(eve, "queries", b"funds"), post(eve, "commands", b"1")[0], post(ada, "queries", b"funds")[0]), (b"20", 403, 403), "the rights")
+    skip = {"data": "\10" + "\0" * 29, "partition": 1, "headers": [{"name": "quorate.sm", "value": "\5" + "\0" * 8}]}
+    for path, record in (("/v1/logs/web/records?envelope=1&partition=1", skip), ("/v1/transactions", {**skip, "log": "web"})):
+      answer = ada.ask("post", path, [record])
+      check(answer.status == 400 and b"control record" in answer.body, f"an operator's record at {path}: {answer}")
     equal(post(site.local(), "commands", b"1", log="none")[0], 404, "another log")
 
 

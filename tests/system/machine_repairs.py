@@ -171,8 +171,9 @@ def snapshots(site):
       cli(site, "reject", "saved", "--yes")
       check("was rejected" in str(error_of(lambda: misled.wait(60))), "the instance that has loaded it")
     check("only this snapshot" in cli(site, "reject", "saved", "--yes", status=1), "the last snapshot")
+    equal(cli(site, "export", "saved"), "6", "the snapshot")  # A new instance would save again.
     with client.machine("saved", Ledger()) as machine:
-      equal((machine.submit("1").result(60), cli(site, "export", "saved")), (7, "6"), "the funds, and the snapshot")
+      equal(machine.submit("1").result(60), 7, "the funds")
 
 
 def audits(site):
