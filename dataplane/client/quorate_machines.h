@@ -158,7 +158,7 @@ enum quorate_event_kind {
 	 * DUPLICATE. TOO_LARGE or UNSUPPORTED: it has applied, with too large a reply or none.
 	 */
 	QUORATE_EVENT_RESULT = 11,
-	/* For a caller: `data` is the result of the query of `ticket`. */
+	/* A caller's query has its result in `data`. `ticket` identifies the query. */
 	QUORATE_EVENT_ANSWER = 12,
 	/* Reply to a caller's query in `data`, and leave the state unchanged. */
 	QUORATE_EVENT_QUERY = 13,

@@ -328,7 +328,7 @@ func (m *Machine) apply(next *event) error {
 	})
 }
 
-// reply runs under the client's lock. If the data is too large, the library tells whoever has asked.
+// reply runs under the client's lock. If the data is too large, the library sends the caller an error instead.
 func (m *Machine) reply(data []byte, isRefusal bool) {
 	C.give_reply(m.handle, address(data), C.size_t(len(data)), C.bool(isRefusal))
 }

@@ -7,7 +7,6 @@
  */
 #include "dataplane/client/state_machine/internal.h"
 
-#define STUCK_NS (5000 * QR_MS)
 #define HALTED_NS (1000 * QR_MS) /* Shorter waits are normal. */
 
 void dp_attendance_suspend(struct dp_instance *instance)
@@ -20,7 +19,7 @@ void dp_attendance_suspend(struct dp_instance *instance)
 /** True if records wait, and the program asks for no event. */
 static bool is_stuck(const struct dp_instance *instance)
 {
-	return instance->now_ns > qr_later(instance->progress_ns, instance->asked_ns) + STUCK_NS;
+	return instance->now_ns > qr_later(instance->progress_ns, instance->asked_ns) + DP_STUCK_NS;
 }
 
 /* ---- checking in ---- */
@@ -39,7 +38,7 @@ static enum wire_instance_state state_of(const struct dp_instance *instance)
 	if (is_stuck(instance) && instance->feed.phase == DP_FEED_APPLYING)
 		return WIRE_INSTANCE_STUCK;
 	if (!dp_outbox_has_room(instance) &&
-	    instance->outbox.blocked_ns + STUCK_NS < instance->now_ns)
+	    instance->outbox.blocked_ns + DP_STUCK_NS < instance->now_ns)
 		return WIRE_INSTANCE_BLOCKED;
 	return instance->feed.has_caught_up ? WIRE_INSTANCE_SERVING : WIRE_INSTANCE_CATCHING_UP;
 }

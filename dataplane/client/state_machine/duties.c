@@ -6,7 +6,6 @@
  */
 #include "dataplane/client/state_machine/internal.h"
 
-#define STUCK_NS (5000 * QR_MS)
 #define VOTE_NS (3000 * QR_MS) /* at least, for a majority to gather */
 #define RECENT_NS (10000 * QR_MS)
 #define DIGESTS_NS (100 * QR_MS)
@@ -31,7 +30,7 @@ static bool is_fit(struct dp_instance *instance)
 	if (!dp_outbox_has_room(instance))
 		return true; /* Only publishing lets this instance continue. */
 	return instance->feed.has_caught_up && (is_elected || !instance->saver.is_with_program) &&
-	       instance->now_ns < instance->progress_ns + qr_later(lease_ns, STUCK_NS);
+	       instance->now_ns < instance->progress_ns + qr_later(lease_ns, DP_STUCK_NS);
 }
 
 static void campaign(struct dp_instance *instance)

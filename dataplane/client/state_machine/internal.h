@@ -6,6 +6,7 @@
 #include "dataplane/client/state_machine/instance.h"
 
 #define DP_INSTANCE_RETRY_NS (250 * QR_MS)
+#define DP_STUCK_NS (5000 * QR_MS) /* without progress, after which an instance steps aside */
 #define DP_STAGE_BYTES (128u << 10)
 #define DP_READ_CATALOG ((struct wire_cursor){.slot = WIRE_CURSOR_WITH_LEVEL})
 #define DP_OUTPUTS_BATCH_BYTES (128u << 10) /* A larger transaction would stream, in more rounds. */

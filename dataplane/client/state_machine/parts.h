@@ -57,7 +57,7 @@ struct dp_feed {
 	uint32_t load_count; /* since it has last caught up */
 	qr_offset end;	     /* of the commands, as last heard */
 	qr_ns arrived_ns;    /* of the latest record */
-	qr_ns needed_ns;     /* somebody has last waited for this instance */
+	qr_ns needed_ns;     /* when a caller or the program last needed a new record */
 
 	bool must_reload;	     /* before the next event, */
 	bool must_reject;	     /* and from another snapshot */
@@ -138,7 +138,7 @@ struct dp_answers {
 	uint64_t row_end;
 	uint8_t *ring; /* of their bytes */
 	uint64_t ring_end;
-	qr_offset helps_until; /* it sends the results of earlier calls, whoever they name */
+	qr_offset helps_until; /* Calls before this offset get a result from this instance too. */
 	struct dp_fifo queries;
 	struct dp_syncs syncs; /* of those */
 	/* the program's result for the present event; a NUL follows it */

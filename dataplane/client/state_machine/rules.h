@@ -118,13 +118,13 @@ bool dp_rules_has_absent(const struct dp_rules *rules, struct qr_span roll);
 /** True if most members have contradicted this one, so that its digests do not count. */
 bool dp_rules_is_outvoted(const struct dp_rules *rules, uint64_t id);
 
-/** True if nobody has passed this step, and it is not DP_NO_STEP. */
+/** True if no instance has passed this step, and it is not DP_NO_STEP. */
 static inline bool dp_rules_is_open(const struct dp_rules *rules, uint64_t step)
 {
 	return step != DP_NO_STEP && step >= rules->passed;
 }
 
-/** For a snapshot's head. */
+/** Write the rules into a snapshot's head. */
 void dp_rules_write(const struct dp_rules *rules, struct qr_writer *writer);
 /** Errors: QR_AGAIN  the bytes are incomplete; QR_UNSUPPORTED. The rules are then undefined. */
 QR_MUST_USE enum qr_error dp_rules_read(struct dp_rules *rules, struct qr_reader *reader);

@@ -231,7 +231,7 @@ impl<S: StateMachine> Instance<S> {
         command.expect("each ticket has a command").fulfil(result);
     }
 
-    /// If the data is too large, the library tells whoever has asked.
+    /// If the data is too large, the library sends the caller an error instead.
     fn reply(&self, give: unsafe extern "C" fn(*mut quorate_machine, *const c_void, usize) -> c_int, data: &[u8]) {
         // SAFETY: Locked.
         self.handle.with(|raw, _| unsafe { give(raw, data.as_ptr().cast(), data.len()) });

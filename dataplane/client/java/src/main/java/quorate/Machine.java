@@ -346,7 +346,7 @@ public final class Machine<S extends StateMachine> extends Handle {
     }
   }
 
-  /** If the result is too large, the library tells whoever has asked. */
+  /** If the result is too large, the library sends the caller an error instead. */
   private byte[] reply(byte[] returned) {
     byte[] result = Objects.requireNonNullElse(returned, EMPTY);
     if (event.get(Native.Event.WANTS_REPLY) != 0) {
