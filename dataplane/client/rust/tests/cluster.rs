@@ -627,6 +627,7 @@ fn machines_hand_over_when_dropped() {
 /// Applies a command, and waits for a snapshot that has it.
 fn save_more(machine: &Machine<Tally>) {
     ok(machine.submit("more"));
+    ok(machine.read(|_| ())); // The result comes before the status counts its command.
     machine.request_snapshot().unwrap();
     wait_for(|| machine.status().is_ok_and(|status| status.snapshot == status.applied));
 }
