@@ -43,7 +43,7 @@ enum wire_machine_op {
 };
 
 #define WIRE_CONTROL_FIELDS_BYTES (1 + 1 + 4 + 3 * 8)
-#define WIRE_CONTROL_REST_BYTES 320u /* at most, after the fields */
+#define WIRE_CONTROL_REST_BYTES 384u /* at most, after the fields */
 
 /** @param value  of a control record. */
 static inline bool wire_machine_op_is_known(struct qr_span value)

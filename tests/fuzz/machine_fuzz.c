@@ -116,6 +116,7 @@ static void check_rules(struct qr_span bytes)
 				 value.size_bytes) == 0);
 		QR_ASSERT(dp_rules_apply(&rules, offset, author, &control).skipped >= passed);
 		QR_ASSERT(rules.passed >= passed && rules.cause[DP_CAUSE_BYTES - 1] == '\0');
+		QR_ASSERT(rules.program[DP_PROGRAM_BYTES - 1] == '\0');
 	}
 }
 

@@ -120,6 +120,8 @@ struct run {
 	bool expects_ends;
 	bool refuses_outputs;
 	uint32_t foreigner; /* the client that starts another program, without digests; 0: none */
+	const char *foreign_name; /* of that program; NULL: it has the machine's */
+	bool foreigner_campaigns;
 	bool ignores_digests;
 	bool loads_wrongly;
 	bool abandons_saves;

@@ -421,6 +421,37 @@ static void a_program_without_digests_replaces_no_state(void **state)
 	end(run);
 }
 
+/** It learns the machine's program from a control record, and later from a snapshot. */
+static void a_program_of_another_name_replaces_no_state(void **state)
+{
+	(void)state;
+	(void)begin(9);
+	confirm_upgrade();
+	run->ignores_digests = true;
+	for (uint32_t id = 1; id <= INSTANCES; id++)
+		restart(id);
+	await_events(50);
+	run->foreigner = 3;
+	run->foreign_name = "summary";
+	for (uint32_t round = 0; round < 4; round++) {
+		const struct dp_instance *foreigner;
+
+		run->foreigner_campaigns = round % 2 == 0;
+		restart(3);
+		await_events(600);
+		foreigner = run->programs[3].instance;
+		assert_int_equal(run->foreigner_campaigns
+					 ? foreigner->end.activity
+					 : foreigner->warnings[DP_IDENTIFYING].activity,
+				 DP_IDENTIFYING);
+	}
+	assert_true(world->oracle.logs[COMMANDS_GROUP].cutoff != 0);
+	run->foreigner = 0;
+	restart(3);
+	settle();
+	end(run);
+}
+
 static void a_wrong_load_ends_its_instance(void **state)
 {
 	(void)state;
@@ -492,6 +523,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(dead_chunks_stay_bounded),
 		cmocka_unit_test(a_failed_load_gets_the_previous_snapshot),
 		cmocka_unit_test(a_program_without_digests_replaces_no_state),
+		cmocka_unit_test(a_program_of_another_name_replaces_no_state),
 		cmocka_unit_test(a_wrong_load_ends_its_instance),
 		cmocka_unit_test(an_unconfirmed_snapshot_is_not_listed),
 	};

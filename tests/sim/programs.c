@@ -3,6 +3,7 @@
 #include "tests/sim/machines.h"
 #include "tests/sim/memory.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 static size_t image_bytes(const struct state *state)
@@ -115,19 +116,23 @@ struct dp_instance *create_instance(struct qr_arena *arena, struct dp_client *cl
 
 void start_program(struct program *program, struct sim_client *client)
 {
-	const struct dp_instance_config config = {
-		.is_candidate = true,
-		.ignores_digests = run->ignores_digests,
-		.version_min = run->version_min,
-		.version_max = run->version_max,
-		.initial_bytes = run->is_careless ? 1u << 16 : 0,
-		.publisher = {send_output, commit_outputs, program}};
+	struct dp_instance_config config = {.is_candidate = true,
+					    .program = "sum",
+					    .ignores_digests = run->ignores_digests,
+					    .version_min = run->version_min,
+					    .version_max = run->version_max,
+					    .initial_bytes = run->is_careless ? 1u << 16 : 0,
+					    .publisher = {send_output, commit_outputs, program}};
 	uint8_t *memory = program->memory != NULL ? program->memory
 						  : sim_must(aligned_alloc(4096, MEMORY_BYTES));
 	struct qr_arena arena;
 
 	*program = (struct program){.memory = memory, .saves_a_copy = sim_percent(world, 50)};
 	program->is_foreign = program == &run->programs[run->foreigner];
+	if (program->is_foreign && run->foreign_name != NULL) {
+		(void)snprintf(config.program, sizeof(config.program), "%s", run->foreign_name);
+		config.is_candidate = run->foreigner_campaigns;
+	}
 	qr_arena_init(&arena, memory, MEMORY_BYTES);
 	program->state = qr_arena_take(&arena, sizeof(*program->state), 64);
 	program->image = qr_arena_take(&arena, 1u << 16, 64);
@@ -541,7 +546,7 @@ static qr_ns run_foreigner(struct dp_instance *instance)
 	dp_instance_turn(instance, world->now_ns);
 	while (dp_instance_next(instance) == QR_OK)
 		REQUIRE(instance->event.kind != QUORATE_EVENT_SAVE);
-	REQUIRE(instance->end.error == QR_OK);
+	REQUIRE(instance->end.error == QR_OK || run->foreigner_campaigns);
 	return world->now_ns + 10 * STORY_MS;
 }
 

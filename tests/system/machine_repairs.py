@@ -8,7 +8,7 @@ import tap
 import callers
 from cluster import wait_for
 from bank import Ledger, await_instances, cli, connect, describe, process
-from machines import Hashed, Tally, error_of, has_digests, quorate, snapshot
+from machines import Hashed, Tally, await_warning, error_of, has_digests, quorate, snapshot
 from tap import check, equal
 
 
@@ -62,10 +62,33 @@ def strangers(site):
   with connect(site) as client, client.machine("strange", HashedLedger()) as machine:
     machine.submit("1").result(60)
     wait_for(lambda: has_digests(client, "strange"), 60, "the digests")
-    with client.machine("strange", Tally()) as stranger:
+    with client.machine("strange", Tally(), program="Ledger") as stranger:
       stranger.read(lambda _: None, 60)
       check(isinstance(machine.submit("five").exception(60), quorate.Aborted), "the failure")
       equal(machine.submit("1").result(60), 2, "the next result")
+
+
+def other_programs(site):
+  """without digests too, another program on the log neither replaces the state nor makes a failed command count"""
+  cli(site, "create", "owned")
+  with connect(site) as client:
+    for _ in range(3):  # The name comes from a control record, and later from a snapshot.
+      with client.machine("owned", Ledger()) as machine:
+        machine.submit("5").result(60)
+      error = error_of(lambda: client.machine("owned", Tally(), snapshot_bytes=1).wait(60))
+      check("belongs to the program 'Ledger', and this is 'Tally'" in str(error), error)
+      with client.machine("owned", Ledger(), program="LEDGER") as machine:
+        machine.submit("1").result(60)
+        cli(site, "save", "owned")
+    with client.machine("owned", Tally(), candidate=False) as front:
+      front.submit("1").result(60)
+      front.request_snapshot()
+      await_warning("belongs to the program")
+      equal(describe(site, "owned")["program"], "Ledger", "the program")
+    with client.machine("owned", Ledger()) as machine, client.machine("owned", Tally(), candidate=False) as front:
+      equal(machine.submit("1").result(60), 20, "the funds")
+      front.read(lambda _: None, 60)
+      check(isinstance(machine.submit("five").exception(60), quorate.Aborted), "the failure")
 
 
 def wrong_skips(site):
@@ -242,4 +265,4 @@ def outputs(site):
 
 
 if __name__ == "__main__":
-  tap.run([failed_commands, crashes, strangers, wrong_skips, bad_saves, halts, versions, majorities, snapshots, audits, undone_outputs, outputs], callers.site)
+  tap.run([failed_commands, crashes, strangers, other_programs, wrong_skips, bad_saves, halts, versions, majorities, snapshots, audits, undone_outputs, outputs], callers.site)

@@ -243,7 +243,7 @@ def misused_states(nodes):
 
   with connect(nodes) as client:
     for count, state in enumerate((Tally(), Slotted()), 1):
-      reopen = functools.partial(client.machine, "misused", state)
+      reopen = functools.partial(client.machine, "misused", state, program="Tally")
       check(isinstance(error_of(functools.partial(reopen, lease=0.001)), quorate.ConfigError), "a short lease")
       check("machine create" in str(error_of(functools.partial(client.machine("demo", state).wait, 60))), "another log")
       with reopen() as machine:

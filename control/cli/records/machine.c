@@ -161,6 +161,8 @@ static void print_summary(const struct ctl_machine *machine)
 	const unsigned long long failed = view->failed.offset;
 
 	ctl_rows_say("machine '%s': %s, version %u", machine->log, state_of(view), view->version);
+	if (view->program[0] != '\0')
+		ctl_rows_say("program: %s", view->program);
 	if (view->switching.is_present) {
 		printf("no instance has passed the switch to that version, at offset %llu\n",
 		       (unsigned long long)view->switching.offset);
@@ -213,11 +215,12 @@ static enum ctl_exit print_machine(struct ctl_machine *machine)
 	if (ctl_machine_look(machine) != CTL_EXIT_OK)
 		return CTL_EXIT_FAILED;
 	object =
-		json_pack("{s:o, s:s, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o}", "log",
-			  ctl_json_string(machine->log), "state", state_of(view), "version",
-			  (json_int_t)view->version, "start", (json_int_t)view->start, "end",
-			  (json_int_t)view->end, "keep_ms", (json_int_t)(view->keep_ns / QR_MS),
-			  "latest_snapshot", snapshot_json(&view->latest), "previous_snapshot",
+		json_pack("{s:o, s:s, s:o, s:I, s:I, s:I, s:I, s:o, s:o, s:o, s:o}", "log",
+			  ctl_json_string(machine->log), "state", state_of(view), "program",
+			  ctl_json_string(view->program), "version", (json_int_t)view->version,
+			  "start", (json_int_t)view->start, "end", (json_int_t)view->end, "keep_ms",
+			  (json_int_t)(view->keep_ns / QR_MS), "latest_snapshot",
+			  snapshot_json(&view->latest), "previous_snapshot",
 			  snapshot_json(&view->previous), "failure",
 			  view->failed.is_present ? json_pack("{s:I, s:b, s:o}", "offset",
 							      (json_int_t)view->failed.offset,

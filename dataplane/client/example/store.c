@@ -51,7 +51,8 @@ int main(int argc, char **argv)
 	const struct quorate_command command = {sizeof(command), &own, sizeof(own), NULL, 0};
 
 	check(quorate_connect(&(struct quorate_options){0}, &client));
-	check(quorate_machine_open(client, "store", NULL, &machine));
+	check(quorate_machine_open(client, "store", (const char *[]){"program", "store", NULL},
+				   &machine));
 	(void)snprintf(own.key, sizeof(own.key), "%s", argc > 1 ? argv[1] : "");
 	(void)snprintf(own.value, sizeof(own.value), "%s", argc > 2 ? argv[2] : "");
 	if (argc == 2)

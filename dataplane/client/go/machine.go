@@ -87,8 +87,8 @@ type MachineStatus struct {
 }
 
 // Machine starts an instance on a log with three partitions. The state must be the initial one: a state
-// that another instance uses or has changed gets ErrConfig. The options are Lease, Versions, and the settings
-// of quorate_machine_open. Machine does not wait, so a later call reports a log that does not exist.
+// that another instance uses or has changed gets ErrConfig. The options are Lease, Program, Versions, and the
+// settings of quorate_machine_open. Machine does not wait, so a later call reports a log that does not exist.
 func (c *Client) Machine(ctx context.Context, log string, state StateMachine, options ...Option) (*Machine, error) {
 	if err := checkMethods(state); err != nil {
 		return nil, err
@@ -98,7 +98,11 @@ func (c *Client) Machine(ctx context.Context, log string, state StateMachine, op
 		return nil, &Error{Err: ErrConfig,
 			Reason: "another instance uses this state or has changed it, so commands would apply twice: pass a new one to each Machine"}
 	}
-	return c.openMachine(ctx, log, state, id, append(slices.Clip(options), Set("keep_initial", true)))
+	options = append(slices.Clip(options), Set("keep_initial", true))
+	if !slices.ContainsFunc(options, func(option Option) bool { return option.name == "program" }) {
+		options = append(options, Program(typeName(state)))
+	}
+	return c.openMachine(ctx, log, state, id, options)
 }
 
 // openMachine takes over the claim of the state, which is nil for a caller.

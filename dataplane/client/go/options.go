@@ -85,6 +85,10 @@ func ResumeAt(bookmark Bookmark) Option {
 	return option
 }
 
+// Program names a state machine's program, which must be the same in all candidates. The default
+// is the name of the state's type.
+func Program(name string) Option { return Set("program", name) }
+
 // Versions gives the lowest and the highest version of its code that a state machine supports.
 func Versions(lowest, highest uint32) Option {
 	return Set("versions", fmt.Sprintf("%d-%d", lowest, highest))

@@ -42,6 +42,7 @@ import (
 	"log"
 	"reflect"
 	"runtime/debug"
+	"strings"
 	"time"
 	"unsafe"
 )
@@ -505,4 +506,14 @@ func (s *snapshot) Read(buffer []byte) (int, error) {
 	count := copy(buffer, s.unread)
 	s.unread = s.unread[count:]
 	return count, nil
+}
+
+// typeName has no package, star or type arguments.
+func typeName(state StateMachine) string {
+	kind := reflect.TypeOf(state)
+	if kind.Kind() == reflect.Pointer {
+		kind = kind.Elem()
+	}
+	name, _, _ := strings.Cut(kind.Name(), "[")
+	return name
 }

@@ -27,7 +27,8 @@ struct dp_machine_view {
 	bool is_created; /* by this observer */
 	qr_offset start; /* of the commands */
 	qr_offset end;
-	qr_offset passed; /* all earlier commands are known to be applied or skipped */
+	qr_offset passed;    /* all earlier commands are known to be applied or skipped */
+	const char *program; /* its name, or empty; valid until the next call */
 	uint32_t version;
 	struct dp_viewed_step switching; /* to that version; no instance has passed it yet */
 	uint64_t keep_ns;

@@ -207,6 +207,7 @@ int dp_admin_view_machine(struct quorate_machine *observer, struct dp_machine_vi
 	ret_view->start = errand.inquiry.reply.start;
 	ret_view->passed =
 		qr_later(ret_view->passed, qr_later(rules->passed / 2, catalog.latest.offset));
+	ret_view->program = rules->program;
 	ret_view->version = rules->version;
 	ret_view->switching = step_of(rules->switched, dp_rules_is_open(rules, rules->switched));
 	ret_view->keep_ns = rules->keep_ns;

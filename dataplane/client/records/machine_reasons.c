@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 /* FAILURE quotes the program on a snapshot or a call, and STEP on a step, after its offset. */
-enum detail { NOTHING, OFFSET, FAILURE, STEP, VERSION };
+enum detail { NOTHING, OFFSET, FAILURE, STEP, VERSION, PROGRAMS };
 
 /* A message is "log 'NAME': ", the cause, its detail, and the step. */
 static const struct {
@@ -30,6 +30,9 @@ static const struct {
 	{DP_SKIPPING, QR_UNSUPPORTED,
 	 "all instances skip a Kafka batch or an oversized record that ends", OFFSET,
 	 "submit commands through an instance"},
+	{DP_IDENTIFYING, QR_CONFIG, "the machine belongs to the program", PROGRAMS,
+	 "check the log's name. If this is the same program with a renamed type, give the first "
+	 "name as the setting 'program'"},
 	{DP_CHECKING, QR_CORRUPT, "this instance's digest differs from the elected instance's",
 	 OFFSET, "apply is not deterministic, or the instances run different code"},
 	{DP_CHECKING, QR_CONFIG,
@@ -159,6 +162,11 @@ static void print_detail(const struct quorate_machine *machine, const struct dp_
 	if (detail == VERSION) {
 		length = snprintf(ret_text, 40, " %" PRIu32 " of the code",
 				  machine->instance->program_version);
+	}
+	if (detail == PROGRAMS) {
+		length = snprintf(ret_text, DP_CAUSE_BYTES, " '%s', and this is '%s'",
+				  machine->instance->rules.program,
+				  machine->instance->config.program);
 	}
 	if (cause[0] != '\0')
 		(void)snprintf(ret_text + length, DP_CAUSE_BYTES + 4, " (%s)", cause);

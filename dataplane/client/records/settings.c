@@ -496,6 +496,10 @@ static enum qr_error take_for_machine(const struct pair *pair, void *context)
 	settings->is_of_instance |= !is_known;
 	if (sets(pair, "versions", &is_known))
 		return take_versions(pair, config);
+	if (sets(pair, "program", &is_known)) {
+		(void)snprintf(config->program, sizeof(config->program), "%s", pair->value);
+		return QR_OK;
+	}
 	if (sets(pair, "keep_initial", &is_known))
 		return take_switch(pair, "no", "yes", &settings->keeps_initial);
 	if (is(pair, "name") || is(pair, "lease_ms"))
@@ -506,11 +510,10 @@ static enum qr_error take_for_machine(const struct pair *pair, void *context)
 		return take_switch(pair, "yes", "no", &config->ignores_digests);
 	if (sets(pair, "snapshot_bytes", &is_known))
 		return take_number(pair, 1, BUFFER_MAX_BYTES, &config->snapshot_bytes);
-	return is_known ? QR_OK
-			: refuse_name(
-				  pair,
-				  "name, lease_ms, candidate, versions, digests, snapshot_bytes, "
-				  "keep_initial or caller");
+	return is_known
+		       ? QR_OK
+		       : refuse_name(pair, "name, lease_ms, candidate, program, versions, digests, "
+					   "snapshot_bytes, keep_initial or caller");
 }
 
 enum qr_error dp_machine_settings_parse(const char *const *list,

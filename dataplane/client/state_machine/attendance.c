@@ -100,10 +100,15 @@ void dp_attendance_on_page(void *context, uint64_t first, const struct dp_answer
 
 /* ---- control records ---- */
 
-/** A program without the machine's digests may be another one, whose success proves nothing. */
+/** True if this may be another program than the machine's, whose success proves nothing. */
+static bool is_stranger(const struct dp_instance *instance)
+{
+	return dp_instance_lacks_digests(instance) || dp_instance_is_misnamed(instance);
+}
+
 static uint64_t vouched(const struct dp_instance *instance)
 {
-	return dp_instance_lacks_digests(instance) ? 0 : instance->reached;
+	return is_stranger(instance) ? 0 : instance->reached;
 }
 
 /** True if this instance has passed a step that the rules are waiting for. */
@@ -118,7 +123,7 @@ static bool choose_report(struct dp_instance *instance, struct dp_control *contr
 	const struct dp_rules *rules = &instance->rules;
 	const struct dp_pause *pause = &instance->pause;
 	const struct dp_rules_member *own = dp_rules_find(rules, instance->mailbox.id);
-	bool yields = dp_instance_lacks_digests(instance) && dp_rules_is_open(rules, rules->failed);
+	bool yields = is_stranger(instance) && dp_rules_is_open(rules, rules->failed);
 	uint64_t failed = yields ? rules->failed : pause->failed;
 	struct qr_writer writer = qr_writer_over(id, 8);
 
@@ -135,9 +140,10 @@ static bool choose_report(struct dp_instance *instance, struct dp_control *contr
 		control->rest = (struct qr_span){id, 8};
 	} else if (instance->attendance.wants_roll) {
 		control->op = WIRE_MACHINE_ROLL;
+		control->rest = (struct qr_span){instance->attendance.roll,
+						 instance->attendance.roll_bytes};
 	} else {
 		control->op = WIRE_MACHINE_PROGRESS;
-		control->rest.size_bytes = 0;
 		return has_news(instance, rules->failed) || has_news(instance, rules->waived) ||
 		       has_news(instance, rules->switched);
 	}
@@ -160,6 +166,19 @@ static void leave(struct dp_instance *instance)
 		attendance->has_left = dp_instance_append_control(instance, &control) == QR_OK;
 }
 
+/** An instance that is no candidate may be a front end, so it gives no name. */
+static struct qr_span introduce(const struct dp_instance *instance,
+				uint8_t ret_bytes[WIRE_CONTROL_REST_BYTES])
+{
+	const char *program = instance->config.is_candidate ? instance->config.program : "";
+	struct qr_writer writer = qr_writer_over(ret_bytes, WIRE_CONTROL_REST_BYTES);
+
+	qr_write_bytes(&writer, program, strlen(program) + 1);
+	qr_write_bytes(&writer, instance->attendance.roll, instance->attendance.roll_bytes);
+	QR_ASSERT(!writer.failed);
+	return (struct qr_span){ret_bytes, qr_writer_size(&writer)};
+}
+
 static void join_or_report(struct dp_instance *instance)
 {
 	struct dp_attendance *attendance = &instance->attendance;
@@ -175,13 +194,15 @@ static void join_or_report(struct dp_instance *instance)
 		.attempt = attendance->attempt,
 		.passed = vouched(instance),
 		.first = config->version_min,
-		.second = config->version_max,
-		.rest = {attendance->roll, attendance->roll_bytes}};
-	uint8_t id[8];
+		.second = config->version_max};
+	uint8_t rest[WIRE_CONTROL_REST_BYTES];
 
 	if ((!is_new_attempt && !is_answered) ||
-	    (attendance->is_member && !choose_report(instance, &control, id)) ||
-	    dp_instance_append_control(instance, &control) != QR_OK)
+	    (attendance->is_member && !choose_report(instance, &control, rest)))
+		return;
+	if (control.op == WIRE_MACHINE_JOIN)
+		control.rest = introduce(instance, rest);
+	if (dp_instance_append_control(instance, &control) != QR_OK)
 		return;
 	if (control.op == WIRE_MACHINE_JOIN) {
 		attendance->joined_attempt = attendance->attempt;

@@ -6,10 +6,18 @@
  */
 #include "dataplane/client/state_machine/internal.h"
 
+/** Another program would save its own state over the machine's, and drop the outputs. */
+static void check_program(struct dp_instance *instance)
+{
+	if (instance->config.is_candidate && dp_instance_is_misnamed(instance))
+		dp_instance_end(instance, DP_IDENTIFYING, QR_CONFIG);
+}
+
 void dp_control_restart(struct dp_instance *instance)
 {
 	struct dp_scanner *scanner = &instance->scanner;
 
+	check_program(instance);
 	dp_scanner_stop(instance);
 	dp_fifo_clear(&instance->skips);
 	dp_fifo_clear(&instance->switches);
@@ -106,6 +114,7 @@ static void take_control(struct dp_instance *instance, const struct dp_received 
 		dp_rules_apply(&instance->rules, record->offset, record->label.author, control);
 	struct dp_pause *pause = &instance->pause;
 
+	check_program(instance);
 	note_membership(instance, record, control);
 	if (ruling.is_switched)
 		queue(instance, &instance->switches, instance->rules.switched);

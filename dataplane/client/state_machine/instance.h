@@ -42,6 +42,7 @@ struct dp_instance_config {
 	bool ignores_digests; /* its own, and those in the log and in snapshots */
 	bool is_observer; /* it follows the rules for an operator, and neither joins nor applies */
 	bool creates;	  /* an observer may mark a log, even one that has commands */
+	char program[DP_PROGRAM_BYTES];	   /* its name; empty: it may be any machine's */
 	uint32_t version_min, version_max; /* of the program */
 	uint64_t snapshot_bytes;
 	size_t initial_bytes;	/* the most of the program's initial state that it keeps; or 0 */

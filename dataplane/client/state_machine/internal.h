@@ -68,6 +68,12 @@ static inline bool dp_instance_lacks_digests(const struct dp_instance *instance)
 	return instance->agreement != DP_NO_DIGESTS && !instance->has_given_digest;
 }
 
+/** True if the program is not the machine's, by its name. Such a candidate has ended. */
+static inline bool dp_instance_is_misnamed(const struct dp_instance *instance)
+{
+	return dp_rules_is_of_another(&instance->rules, instance->config.program);
+}
+
 /* requests.c */
 /** End the instance, unless it has ended. */
 void dp_instance_end(struct dp_instance *instance, enum dp_activity activity, enum qr_error error);

@@ -320,8 +320,9 @@ bool dp_loader_next(struct dp_instance *instance)
 		return false;
 	}
 	error = load_head(instance);
-	if (error == QR_OK && feed->head.version != 1 &&
-	    !dp_instance_check_version(instance, instance->program_version))
+	if (instance->end.error != QR_OK ||
+	    (error == QR_OK && feed->head.version != 1 &&
+	     !dp_instance_check_version(instance, instance->program_version)))
 		return false;
 	if (error == QR_OK) {
 		feed->phase = DP_FEED_LOADING;

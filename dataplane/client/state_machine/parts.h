@@ -99,16 +99,16 @@ struct dp_scanner {
 
 /** The instance as a member: attendance.c, control.c. */
 struct dp_attendance {
-	bool is_required;		       /* the instance takes steps only as a member */
-	bool is_member;			       /* by the rules, in the present attempt */
-	uint32_t attempt;		       /* rises when the instance leaves or loads */
-	uint32_t joined_attempt;	       /* of its latest JOIN; 0: there was none */
-	uint64_t first_time_ns;		       /* the append time of its first JOIN */
-	bool has_left;			       /* its LEAVE follows that JOIN */
-	bool is_appending;		       /* a control record, */
-	uint64_t sequence;		       /* which has this number in the session */
-	qr_offset stored;		       /* one past its latest control record */
-	uint8_t roll[WIRE_CONTROL_REST_BYTES]; /* from the latest check-in */
+	bool is_required;	     /* the instance takes steps only as a member */
+	bool is_member;		     /* by the rules, in the present attempt */
+	uint32_t attempt;	     /* rises when the instance leaves or loads */
+	uint32_t joined_attempt;     /* of its latest JOIN; 0: there was none */
+	uint64_t first_time_ns;	     /* the append time of its first JOIN */
+	bool has_left;		     /* its LEAVE follows that JOIN */
+	bool is_appending;	     /* a control record, */
+	uint64_t sequence;	     /* which has this number in the session */
+	qr_offset stored;	     /* one past its latest control record */
+	uint8_t roll[DP_ROLL_BYTES]; /* from the latest check-in */
 	uint32_t roll_bytes;
 	bool wants_roll;
 	qr_offset seen_end; /* at that check-in */

@@ -109,10 +109,44 @@ static void prune(struct dp_rules *rules, bool drops_all)
 	rules->count = kept;
 }
 
-static void join(struct dp_rules *rules, uint64_t id, const struct dp_control *control)
+static void call_roll(struct dp_rules *rules, qr_offset offset, uint64_t author,
+		      struct qr_span roll)
 {
-	struct dp_rules_member *member = dp_rules_find(rules, id);
+	DP_EACH_MEMBER (member, rules) {
+		if (member->id != author && is_absent(member, roll))
+			member->until = dp_timer_step(offset);
+	}
+}
 
+static int lower_case(char letter)
+{
+	return letter >= 'A' && letter <= 'Z' ? letter - 'A' + 'a' : letter;
+}
+
+bool dp_rules_is_of_another(const struct dp_rules *rules, const char *program)
+{
+	size_t at = 0;
+
+	while (program[at] != '\0' && lower_case(program[at]) == lower_case(rules->program[at]))
+		at++;
+	return program[0] != '\0' && rules->program[0] != '\0' && program[at] != rules->program[at];
+}
+
+static void join(struct dp_rules *rules, qr_offset offset, uint64_t id,
+		 const struct dp_control *control)
+{
+	struct qr_reader rest = qr_reader_over(control->rest.data, control->rest.size_bytes);
+	struct dp_rules_member *member = dp_rules_find(rules, id);
+	char program[DP_PROGRAM_BYTES] = "";
+
+	for (size_t c = 0; c < sizeof(program) && (c == 0 || program[c - 1] != '\0'); c++)
+		program[c] = (char)qr_read_u8(&rest);
+	program[sizeof(program) - 1] = '\0';
+	if (dp_rules_is_of_another(rules, program))
+		return;
+	if (rules->program[0] == '\0')
+		memcpy(rules->program, program, sizeof(program));
+	call_roll(rules, offset, id, (struct qr_span){rest.at, qr_reader_left(&rest)});
 	if (member == NULL) {
 		prune(rules, rules->count == DP_RULES_MEMBERS);
 		if (rules->count == DP_RULES_MEMBERS)
@@ -256,14 +290,10 @@ struct dp_ruling dp_rules_apply(struct dp_rules *rules, qr_offset offset, uint64
 	}
 	if (control->passed <= dp_timer_step(offset)) /* No author can be further. */
 		rules->passed = qr_later(rules->passed, control->passed);
-	if (control->op == WIRE_MACHINE_JOIN || control->op == WIRE_MACHINE_ROLL) {
-		DP_EACH_MEMBER (other, rules) {
-			if (other != member && is_absent(other, control->rest))
-				other->until = dp_timer_step(offset);
-		}
-	}
 	if (control->op == WIRE_MACHINE_JOIN) {
-		join(rules, author, control);
+		join(rules, offset, author, control);
+	} else if (control->op == WIRE_MACHINE_ROLL) {
+		call_roll(rules, offset, author, control->rest);
 	} else if (control->op == WIRE_MACHINE_SKIP && control->first < dp_timer_step(offset)) {
 		rules->waived = control->first;
 	} else if (control->op == WIRE_MACHINE_SWITCH && may_switch(rules, control->first)) {
@@ -304,6 +334,7 @@ void dp_rules_write(const struct dp_rules *rules, struct qr_writer *writer)
 	for (size_t o = 0; o < DP_RULES_OUTVOTED; o++)
 		qr_write_u64(writer, rules->outvoted[o]);
 	qr_write_bytes(writer, rules->cause, DP_CAUSE_BYTES - 1);
+	qr_write_bytes(writer, rules->program, DP_PROGRAM_BYTES - 1);
 	DP_EACH_MEMBER (member, rules) {
 		MEMBER_FIELDS(WRITE, member)
 	}
@@ -318,6 +349,8 @@ enum qr_error dp_rules_read(struct dp_rules *rules, struct qr_reader *reader)
 		rules->outvoted[o] = qr_read_u64(reader);
 	for (size_t c = 0; c < DP_CAUSE_BYTES - 1; c++)
 		rules->cause[c] = (char)qr_read_u8(reader);
+	for (size_t c = 0; c < DP_PROGRAM_BYTES - 1; c++)
+		rules->program[c] = (char)qr_read_u8(reader);
 	if (rules->count > DP_RULES_MEMBERS) {
 		rules->count = 0;
 		return QR_UNSUPPORTED;

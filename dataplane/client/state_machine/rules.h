@@ -1,8 +1,8 @@
 /*
- * What a machine's control records decide: its members, its version, the steps that it skips, and
- * disputes of digests. The rules are a function of the log alone, so all instances reach the same
- * decisions at the same records, whatever their programs do. Byte tables: docs/formats/machines.md.
- * Pure.
+ * What a machine's control records decide: its program, its members, its version, the steps that
+ * it skips, and disputes of digests. The rules are a function of the log alone, so all instances
+ * reach the same decisions at the same records, whatever their programs do. Pure. Byte tables:
+ * docs/formats/machines.md.
  *
  * A *step* is one call of the program. The timer before a record has the number 2 * offset, and the
  * record itself the next one.
@@ -19,7 +19,9 @@
 
 #define DP_RULES_MEMBERS 1024u
 #define DP_RULES_OUTVOTED 8u
-#define DP_CAUSE_BYTES 200u /* of a failure's text, with its NUL */
+#define DP_CAUSE_BYTES 200u  /* of a failure's text, with its NUL */
+#define DP_PROGRAM_BYTES 64u /* of a program's name, with its NUL */
+#define DP_ROLL_BYTES (WIRE_CONTROL_REST_BYTES - DP_PROGRAM_BYTES)
 #define DP_LIVE UINT64_MAX
 #define DP_NO_STEP UINT64_MAX
 
@@ -48,7 +50,10 @@ struct dp_control {
 	 * KEEP: nanoseconds.
 	 */
 	uint64_t first, second;
-	/* JOIN, ROLL: a range's first and last id, and its live ids. FAIL: text. VOTE: an id. */
+	/*
+	 * ROLL: a range's first and last id, and its live ids. JOIN: a program's name and a NUL,
+	 * and then the same. FAIL: text. VOTE: an id.
+	 */
 	struct qr_span rest;
 };
 
@@ -80,6 +85,7 @@ struct dp_rules {
 	uint64_t waived;      /* the step that an operator wants skipped, or DP_NO_STEP */
 	char cause[DP_CAUSE_BYTES];
 
+	char program[DP_PROGRAM_BYTES];	    /* the first name in a JOIN; or empty */
 	uint32_t version, previous_version; /* of the program */
 	uint64_t switched;		    /* the step of the latest switch, or DP_NO_STEP */
 	uint64_t keep_ns;		    /* for which the commands outlast their snapshots */
@@ -115,6 +121,8 @@ struct dp_ruling dp_rules_apply(struct dp_rules *rules, qr_offset offset, uint64
 struct dp_rules_member *dp_rules_find(const struct dp_rules *rules, uint64_t id);
 /** True if a roll with these bytes would remove a member. */
 bool dp_rules_has_absent(const struct dp_rules *rules, struct qr_span roll);
+/** True if the machine and this program both have names, which differ in more than case. */
+bool dp_rules_is_of_another(const struct dp_rules *rules, const char *program);
 /** True if most members have contradicted this one, so that its digests do not count. */
 bool dp_rules_is_outvoted(const struct dp_rules *rules, uint64_t id);
 

@@ -98,10 +98,11 @@ static bool is_due(const struct dp_instance *instance, uint64_t factor)
 	       (instance->volume - latest->volume) / factor >= due_bytes;
 }
 
-/** False if the machine uses digests, and none shows that this instance has the machine's state. */
+/** False for another program, and if the machine uses digests and none confirms this state. */
 static bool is_trusted(const struct dp_instance *instance)
 {
-	return instance->agreement == DP_NO_DIGESTS || instance->agreement == DP_AGREED;
+	return (instance->agreement == DP_NO_DIGESTS || instance->agreement == DP_AGREED) &&
+	       !dp_instance_is_misnamed(instance);
 }
 
 /** An instance that is no candidate may be a front end, which only submits and keeps no state. */
@@ -133,7 +134,10 @@ static void warn_if_unable(struct dp_instance *instance)
 			instance->applied > instance->saver.catalog.latest.offset &&
 			dp_fifo_bytes(&instance->digests) == 0;
 
-	if (!is_trusted(instance) && (is_asked || is_due(instance, OVERDUE_FACTOR))) {
+	if (is_asked && dp_instance_is_misnamed(instance)) {
+		dp_instance_warn(instance, DP_IDENTIFYING, QR_CONFIG);
+	} else if (instance->agreement != DP_NO_DIGESTS && !is_trusted(instance) &&
+		   (is_asked || is_due(instance, OVERDUE_FACTOR))) {
 		dp_instance_warn(instance, DP_WITHHOLDING, QR_STALE);
 	} else if (!saves_unasked(instance) && is_due(instance, OVERDUE_FACTOR)) {
 		dp_instance_warn(instance, DP_WITHHOLDING, QR_CONFIG);

@@ -58,7 +58,9 @@ void dp_instance_fail(struct dp_instance *instance, const char *cause)
 	pause_at(instance, step, true, cause);
 	if (!instance->attendance.is_required) {
 		dp_instance_end(instance, DP_FAILING, QR_UNSUPPORTED);
-	} else if (dp_instance_lacks_digests(instance)) { /* Its failure proves nothing either. */
+	} else if (dp_instance_is_misnamed(instance)) { /* Its failure proves nothing either. */
+		dp_instance_end(instance, DP_IDENTIFYING, QR_CONFIG);
+	} else if (dp_instance_lacks_digests(instance)) {
 		dp_instance_end(instance, DP_CHECKING, QR_CONFIG);
 	} else if (instance->reached > step || instance->rules.passed > step) {
 		dp_instance_end(instance, DP_FAILING, QR_CORRUPT);

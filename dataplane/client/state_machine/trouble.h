@@ -10,6 +10,7 @@ enum dp_activity {
 	DP_OPENING,
 	DP_READING,
 	DP_SKIPPING,	  /* a record that is no command */
+	DP_IDENTIFYING,	  /* the program, by its name */
 	DP_CHECKING,	  /* digests */
 	DP_CHECKING_LOAD, /* by the snapshot's digest */
 	DP_LOADING,

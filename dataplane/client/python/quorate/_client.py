@@ -22,6 +22,7 @@ from ._native import UNDECIDED_FN, Setting, to_ns, to_text, to_unsigned
 from ._postgres import Database
 from ._producer import Producer
 from ._pump import AnyResource, Pump, Resource, block
+from ._states import program_of
 from ._transactor import State, Transactor, Undecided
 
 
@@ -148,14 +149,16 @@ class Client:
     return self._adopt(Election(self, self._pump, log, {"name": name, "lease_ms": None if lease is None else _to_ms("lease", lease)}))
 
   def machine(self, log: str, state: S, *, name: str | None = None, lease: float | None = None, candidate: bool = True,
-              snapshot_bytes: int | None = None, digests: bool = True, versions: int | tuple[int, int] = 0) -> Machine[S]:
+              snapshot_bytes: int | None = None, digests: bool = True, versions: int | tuple[int, int] = 0, program: str | None = None) -> Machine[S]:
     """Run an instance of the state machine in a log with three partitions. `state` must be a new object, and only the machine may use it from now on.
 
     `versions` is the version of the code, or the lowest and the highest one that it supports.
+    `program` must be the same in all candidates. By default it is the name of the state's class, or of the base class that is a complete state.
     """
     settings: dict[str, Setting] = {
       "name": name, "lease_ms": None if lease is None else _to_ms("lease", lease), "candidate": candidate, "snapshot_bytes": snapshot_bytes,
-      "digests": digests, "versions": "-".join(map(str, versions)) if isinstance(versions, (tuple, list)) else versions, "keep_initial": True}
+      "digests": digests, "versions": "-".join(map(str, versions)) if isinstance(versions, (tuple, list)) else versions, "keep_initial": True,
+      "program": program or program_of(state)}
     return self._adopt(Machine(self, self._pump, log, state, settings))
 
   def caller(self, log: str) -> Caller:

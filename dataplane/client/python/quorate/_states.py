@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import sys
 import threading
 import weakref
@@ -35,6 +36,14 @@ def release(state: object) -> None:
   with _lock:
     _claimed.pop(id(state), None)
     _claimed_with_slots.pop(id(state), None)
+
+
+def program_of(state: object) -> str:
+  """The name of the most basic class that is a complete state, so that a subclass counts as the same program."""
+  for base in reversed(type(state).__mro__):
+    if all(hasattr(base, method) for method in ("apply", "save", "load")) and not inspect.isabstract(base) and not getattr(base, "_is_protocol", False):
+      return base.__name__
+  return type(state).__name__
 
 
 def check_saved(result: object, size_bytes: int) -> None:

@@ -454,9 +454,10 @@ class Client(_Mirror[_client.Client]):
     return Opening(_at_once(lambda: self._inner.election(log, name=name, lease=lease)), Election)
 
   def machine(self, log: str, state: S, *, name: str | None = None, lease: float | None = None, candidate: bool = True,
-              snapshot_bytes: int | None = None, digests: bool = True, versions: int | tuple[int, int] = 0) -> Opening[Machine[S]]:
+              snapshot_bytes: int | None = None, digests: bool = True, versions: int | tuple[int, int] = 0,
+              program: str | None = None) -> Opening[Machine[S]]:
     return Opening(_at_once(lambda: self._inner.machine(log, state, name=name, lease=lease, candidate=candidate, snapshot_bytes=snapshot_bytes,
-                                                        digests=digests, versions=versions)), Machine)
+                                                        digests=digests, versions=versions, program=program)), Machine)
 
   def caller(self, log: str) -> Opening[Caller]:
     return Opening(_at_once(lambda: self._inner.caller(log)), Caller)

@@ -72,11 +72,17 @@ impl Client {
     /// command. The settings are those of `quorate_machine_open`.
     pub fn machine<S: StateMachine>(&self, log: &str, state: S) -> Builder<Machine<S>> {
         let (connection, log) = (self.connection.clone(), log.to_owned());
-        Builder::new(async move |settings| Machine::open(connection, &log, &settings, state)).set("keep_initial", "yes")
+        let program = std::any::type_name::<S>().split('<').next().and_then(|path| path.rsplit("::").next()).unwrap_or_default();
+        Builder::new(async move |settings| Machine::open(connection, &log, &settings, state)).set("keep_initial", "yes").program(program)
     }
 }
 
 impl<S> Builder<Machine<S>> {
+    /// Names the program, which must be the same in all candidates; by default the state's type.
+    pub fn program(self, name: &str) -> Self {
+        self.set("program", name)
+    }
+
     /// The versions of its code that the state machine supports; by default only 0.
     pub fn versions(self, versions: RangeInclusive<u32>) -> Self {
         self.set("versions", format!("{}-{}", versions.start(), versions.end()))

@@ -1,5 +1,6 @@
 package quorate;
 
+import java.lang.reflect.Modifier;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -102,13 +103,23 @@ public final class Client implements AutoCloseable {
   public <S extends StateMachine> Machine<S> machine(String log, Map<String, ?> machineSettings, S state) {
     Map<String, Object> all = new HashMap<>(machineSettings);
     all.putIfAbsent("keep_initial", true);
-    Claims.claim(Objects.requireNonNull(state, "state"));
+    all.putIfAbsent("program", programOf(Objects.requireNonNull(state, "state")));
+    Claims.claim(state);
     try {
       return open(() -> new Machine<>(poller, log, all, state));
     } catch (RuntimeException e) {
       Claims.release(state);
       throw e;
     }
+  }
+
+  /** The name of the most basic class that is a complete state, so that a subclass or a proxy counts as the same program. */
+  private static String programOf(StateMachine state) {
+    Class<?> program = state.getClass();
+    for (Class<?> base = program; StateMachine.class.isAssignableFrom(base); base = base.getSuperclass()) {
+      program = Modifier.isAbstract(base.getModifiers()) ? program : base;
+    }
+    return program.getSimpleName();
   }
 
   /** Opens a caller of the state machine in this log. A later call reports a log that does not exist. */
