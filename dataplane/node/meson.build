@@ -11,6 +11,7 @@ qr_node_sources = files(
   'clients/election.c',
   'clients/intake.c',
   'clients/lease.c',
+  'clients/waiting_line.c',
   'clients/lookahead.c',
   'clients/machines.c',
   'clients/mailboxes.c',

@@ -32,7 +32,7 @@ import quorate  # noqa: E402
 
 FAILED, USAGE, LOST = 1, 2, 4
 IN_A_JOB = ("env", "LSAN_OPTIONS=detect_leaks=0")  # LeakSanitizer fails in a traced process
-LOGS = ("demo", "wide:partitions=2", "turns", "cut", "shown", "jobs", "chaos", "scheduler")
+LOGS = ("demo", "wide:partitions=2", "turns", "line", "cut", "shown", "jobs", "chaos", "scheduler")
 # A grandchild notes its epoch and the time until it is killed. It ignores SIGTERM, and gives up after two minutes.
 WORKER = """import os, signal, sys, time
 signal.signal(signal.SIGTERM, signal.SIG_IGN)
@@ -81,6 +81,31 @@ def taking_turns(nodes):
     one.producer("turns").fence(0)
     check(bob.await_loss(30), "the holder is not told that it has lost the fence")
     check(bob.campaign(30).epoch > second.epoch, "a new campaign has the old epoch")
+
+
+def a_fair_line(nodes):
+  """candidates that resign and campaign again at once take turns, and one that has died delays them only briefly"""
+  def work(name):
+    with connect(nodes) as client, client.election("line", name=name) as election:
+      for _ in range(20):
+        election.campaign(60)
+        wins.append(name)
+        election.resign()
+
+  wins, program = [], "import quorate, sys; quorate.Client(*sys.argv[1:]).election('line').campaign()"
+  with connect(nodes) as client, client.election("line", lease=600) as first, ThreadPoolExecutor() as pool:
+    first.campaign()
+    with nodes.popen_other(sys.executable, "-c", program, nodes.endpoints(), nodes.name) as dead:
+      time.sleep(1)  # for it to be first in line; no call shows the line
+      workers = [pool.submit(work, name) for name in "abcd"]
+      time.sleep(1)
+      dead.kill()
+    first.resign()
+    for worker in workers:
+      worker.result()
+  # A candidate that a busy machine stops for 200 ms is passed over.
+  repeats = sum(name in wins[max(at - 3, 0):at] for at, name in enumerate(wins))
+  check(repeats < 20, f"the winners are {''.join(wins)}")
 
 
 def an_abandoned_campaign(nodes):
@@ -360,6 +385,6 @@ if __name__ == "__main__":
   if sys.argv[1:] == ["--measure"]:
     measure()
   else:
-    tap.run([taking_turns, an_abandoned_campaign, refusals, signals, the_manual, the_holder_is_shown, added_partitions, a_log_created_again,
+    tap.run([taking_turns, a_fair_line, an_abandoned_campaign, refusals, signals, the_manual, the_holder_is_shown, added_partitions, a_log_created_again,
              a_lease_without_its_fence, a_recovery, an_epoch_too_high, without_a_quorum, a_one_way_cut, a_new_leader_waits, one_at_a_time, rights],
             lambda: tap.running_cluster(logs=LOGS))

@@ -9,12 +9,15 @@
 #include "dataplane/node/leader/leader.h"
 
 /** A candidate makes a new attempt only after it has given up the lease of its previous one. */
-static bool may_win(const struct dp_core *core, const struct dp_group *group,
-		    const struct wire_grant *grant, const struct wire_campaign *campaign)
+static bool may_win(struct dp_core *core, const struct dp_tail *tail,
+		    const struct wire_grant *grant)
 {
-	if (campaign->candidate == grant->winner.candidate)
-		return campaign->attempt > grant->winner.attempt;
-	return dp_lease_left_ns(core, group, grant) == 0;
+	bool is_winner = tail->campaign.candidate == grant->winner.candidate;
+
+	if (is_winner && tail->campaign.attempt <= grant->winner.attempt)
+		return false;
+	return (is_winner && dp_lease_left_ns(core, tail->group, grant) != 0) ||
+	       dp_lease_wait_ns(core, tail, grant) == 0;
 }
 
 static enum qr_error append_grant(struct dp_core *core, const struct dp_tail *request)
@@ -38,9 +41,11 @@ static enum qr_error append_grant(struct dp_core *core, const struct dp_tail *re
 		return error;
 	error = dp_cursors_set_note(core, group, slot, WIRE_ELECTION_CURSOR,
 				    wire_grant_note(&(struct wire_grant){*campaign, fence->index}));
-	if (error == QR_OK)
-		*election = (struct dp_election){.renewed_ns = core->now_ns};
-	return error;
+	if (error != QR_OK)
+		return error;
+	*election = (struct dp_election){.renewed_ns = core->now_ns};
+	dp_waiting_line_leave(core, request);
+	return QR_OK;
 }
 
 static enum qr_error append_resignation(struct dp_core *core, struct dp_group *group,
@@ -49,6 +54,7 @@ static enum qr_error append_resignation(struct dp_core *core, struct dp_group *g
 	const struct dp_partition_state *partition = group->partition;
 
 	grant.winner.op = WIRE_CAMPAIGN_RESIGN;
+	group->leader.election.renewed_ns = core->now_ns;
 	return dp_cursors_set_note(
 		core, group,
 		dp_cursors_find(&partition->cursors, WIRE_ELECTION_CURSOR, partition->last),
@@ -71,17 +77,16 @@ static enum qr_error act(struct dp_core *core, const struct dp_tail *tail)
 	    (core->now_ns < group->leader.draining_until_ns || group->partition->close_index != 0))
 		return QR_BUSY; /* the deletion waits for the lease to end (close.c) */
 	if (campaign->op == WIRE_CAMPAIGN_RUN && !dp_lease_renew(core, group, &grant, campaign)) {
-		if (may_win(core, group, &grant, campaign)) {
+		dp_waiting_line_stay(core, tail);
+		if (may_win(core, tail, &grant))
 			error = is_settled ? append_grant(core, tail) : QR_BUSY;
-		} else {
-			group->leader.election.waiter = tail->to;
-			group->leader.election.has_waiter = true;
-		}
 	} else if (campaign->op == WIRE_CAMPAIGN_RESIGN && grant.winner.op == WIRE_CAMPAIGN_RUN &&
 		   campaign->candidate == grant.winner.candidate &&
 		   campaign->attempt >= grant.winner.attempt) {
 		error = is_settled ? append_resignation(core, group, grant) : QR_BUSY;
 	}
+	if (campaign->op == WIRE_CAMPAIGN_RESIGN)
+		dp_waiting_line_leave(core, tail);
 	return error;
 }
 

@@ -23,15 +23,24 @@ static bool is_same_attempt(const struct wire_campaign *a, const struct wire_cam
 	return a->candidate == b->candidate && a->attempt == b->attempt;
 }
 
+static qr_ns end_ns(const struct dp_group *group, const struct wire_grant *grant)
+{
+	return qr_later(group->leader.election.renewed_ns, group->leader.tenure_ns) +
+	       (grant->winner.op == WIRE_CAMPAIGN_RUN ? (qr_ns)grant->winner.lease_ms * QR_MS : 0);
+}
+
 qr_ns dp_lease_left_ns(const struct dp_core *core, const struct dp_group *group,
 		       const struct wire_grant *grant)
 {
-	qr_ns until_ns = qr_later(group->leader.election.renewed_ns, group->leader.tenure_ns) +
-			 (qr_ns)grant->winner.lease_ms * QR_MS;
+	return qr_later(end_ns(group, grant), core->now_ns) - core->now_ns;
+}
 
-	return grant->winner.op == WIRE_CAMPAIGN_RUN && until_ns > core->now_ns
-		       ? until_ns - core->now_ns
-		       : 0;
+qr_ns dp_lease_wait_ns(struct dp_core *core, const struct dp_tail *tail,
+		       const struct wire_grant *grant)
+{
+	qr_ns turn_ns = end_ns(tail->group, grant) + dp_waiting_line_delay_ns(core, tail);
+
+	return qr_later(turn_ns, core->now_ns) - core->now_ns;
 }
 
 /** False once another writer has taken or lifted the fence. */
@@ -48,20 +57,6 @@ bool dp_lease_renew(const struct dp_core *core, struct dp_group *group,
 		return false;
 	group->leader.election.renewed_ns = core->now_ns;
 	return true;
-}
-
-/** Ask the latest loser to campaign again at once. */
-static void nudge_waiter(struct dp_core *core, struct dp_group *group)
-{
-	struct dp_election *election = &group->leader.election;
-	struct dp_reply *reply = election->has_waiter
-					 ? dp_reply_post(core, DP_REPLY_ASSIGNMENT,
-							 group->config.group, election->waiter)
-					 : NULL;
-
-	if (reply != NULL)
-		reply->assignment = (struct wire_assignment){0};
-	election->has_waiter = false;
 }
 
 static struct wire_holder holder_of(const struct dp_core *core, const struct dp_group *group,
@@ -95,7 +90,13 @@ enum qr_error dp_lease_answer(struct dp_core *core, const struct dp_tail *tail,
 	*ret_holder = holder_of(core, group, &grant);
 	ret_holder->is_own = is_own;
 	QR_ASSERT(!is_own || ret_holder->epoch != 0);
-	if (tail->campaign.op == WIRE_CAMPAIGN_RESIGN && ret_holder->left_ms == 0)
-		nudge_waiter(core, group);
+	if (tail->campaign.op == WIRE_CAMPAIGN_RUN && ret_holder->left_ms == 0) {
+		ret_holder->left_ms =
+			(uint32_t)((dp_lease_wait_ns(core, tail, &grant) + QR_MS - 1) / QR_MS);
+	} else if (tail->campaign.op == WIRE_CAMPAIGN_RESIGN && ret_holder->left_ms == 0 &&
+		   tail->campaign.candidate == grant.winner.candidate) {
+		group->leader.election.renewed_ns = core->now_ns; /* The turns count from here. */
+		dp_waiting_line_nudge(core, group);
+	}
 	return QR_OK;
 }

@@ -17,6 +17,7 @@
 #define DP_READS_MAX 64	      /* reads being served, or held at the end of a log */
 #define DP_PARKED_PER_GROUP 8 /* further held reads, on average for each group */
 #define DP_WAITERS_MAX 1024   /* clients that wait for records in many groups */
+#define DP_PLACES_MAX 1024    /* candidates that wait in line, in all elections */
 #define DP_OPENS_MAX 1024     /* session opens that wait for their commit */
 #define DP_MEMBERS_MAX 1024   /* of one consumer group */
 #define DP_TAILS_MAX QR_READS_MAX
@@ -223,6 +224,20 @@ struct dp_waits {
 	uint32_t waiter_end;	    /* slots from this index on were never used */
 	struct dp_waiter_set *sets; /* by the position of the group */
 	bool has_news;		    /* a group may have DP_MARK_NEWS */
+};
+
+/** A candidate that waits for an election's lease. */
+struct dp_waiting_place {
+	qr_group group;
+	uint64_t candidate;
+	struct dp_address to;
+	qr_ns until_ns; /* it loses the place unless it asks again by then */
+};
+
+/** The waiting candidates of all elections, the earliest first: waiting_line.c. */
+struct dp_waiting_line {
+	uint32_t count;
+	struct dp_waiting_place places[DP_PLACES_MAX];
 };
 
 /** A SESSION_OPEN that waits for its commit: opens.c. */

@@ -34,6 +34,7 @@ struct dp_clients {
 	struct dp_lookaheads lookaheads;
 	struct dp_recalls recalls;
 	struct dp_waits waits;
+	struct dp_waiting_line line;
 	struct dp_coordinator coordinator;
 	struct dp_mailboxes mailboxes;
 	struct dp_open opens[DP_OPENS_MAX];

@@ -20,10 +20,8 @@ struct dp_expiry {
 
 /** What a leader knows of its clients' election, beyond the stored grant: clients/lease.c. */
 struct dp_election {
-	qr_ns renewed_ns;
+	qr_ns renewed_ns;     /* or when the holder resigned */
 	qr_index spare_fence; /* a fence that this leader took for a grant not yet stored */
-	bool has_waiter;
-	struct dp_address waiter; /* the candidate that has lost most recently */
 };
 
 /** What a group needs while it leads. */
