@@ -191,8 +191,8 @@ struct quorate_event {
  *
  * @param ret_event  borrowed, with its data, until the next call of this function or the close.
  * Errors: AGAIN, INTERRUPTED. Any other ends the instance, and leaves its tickets without events:
- *         NOT_FOUND, or TIMED_OUT and NO_QUORUM while it looks for the log's name; UNKNOWN_GROUP,
- *         DENIED, UNSUPPORTED; CONFIG: the log is no state machine's;
+ *         NOT_FOUND, UNKNOWN_GROUP, DENIED, UNSUPPORTED; CONFIG: the log is no state machine's, or
+ *         another program's;
  *         OUT_OF_RANGE: commands are deleted, and no snapshot covers them; CONFLICT: a recovery has
  *         taken back commands that this instance has applied; CORRUPT: its digest differs from the
  *         others' or the snapshot's, or another instance has taken a step that has failed here.

@@ -268,12 +268,13 @@ QUORATE_API int quorate_consumer_ready(struct quorate_consumer *consumer, int ti
  *
  * @param ret_record  NULL at the end. Borrowed, with all that it points to, until the next
  *                    quorate_consumer_next, _fetch or _close.
- * Errors: AGAIN, INTERRUPTED. Any other ends the consumer, and every later call returns it:
- *         NOT_FOUND, UNKNOWN_GROUP, DENIED, NO_QUORUM, TIMED_OUT, TOO_LARGE, UNSUPPORTED, CORRUPT,
- *         NO_MEMORY; LOCKED: without `follow`, a transaction stayed undecided for the client's
- *         timeout; OUT_OF_RANGE: retention has deleted the next record, or a start lies beyond
- *         the end. If the consumer had found its starts, the positions then say which partition
- *         failed, and where a new consumer can resume.
+ * Errors: AGAIN, INTERRUPTED. After these, the next call tries again at the positions: NO_QUORUM,
+ *         TIMED_OUT, BUSY, NO_SPACE; LOCKED: without `follow`, a transaction stayed undecided for
+ *         the client's timeout.
+ *         Any other ends the consumer, and every later call returns it: NOT_FOUND, UNKNOWN_GROUP,
+ *         DENIED, TOO_LARGE, UNSUPPORTED, CORRUPT, NO_MEMORY; OUT_OF_RANGE: retention has deleted
+ *         the next record, or a start lies beyond the end. If the consumer had found its starts,
+ *         the positions say which partition failed, and where a new consumer can resume.
  */
 QUORATE_API int quorate_consumer_next(struct quorate_consumer *consumer, int timeout_ms,
 				      const struct quorate_record **ret_record);

@@ -99,8 +99,8 @@ def to_bytes(word):
 class Driver:
   """A driver's process. Calling it runs one command, and returns the words after `ok`."""
 
-  def __init__(self, nodes, language, arguments=None, **environment):
-    arguments = (nodes.endpoints(), nodes.name) if arguments is None else arguments
+  def __init__(self, nodes, language, arguments=None, timeout_ms=30_000, **environment):
+    arguments = (nodes.endpoints(), nodes.name, str(timeout_ms)) if arguments is None else arguments
     self.process = nodes.popen_other(*command_of(language), *arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=None, text=True,
                                      env={**nodes.environment(), **environment})
     self.line = "the connection"
@@ -212,14 +212,20 @@ class World:
   """One node, and two drivers that all scenarios share."""
 
   def __init__(self, nodes, language, stack):
-    self.nodes, self.language = nodes, language
+    self.nodes, self.language, self.is_silent = nodes, language, False
     self.one, self.two = (stack.enter_context(self.driver()) for _ in range(2))
 
   def driver(self, **options):
     return Driver(self.nodes, self.language, **options)
 
+  @contextlib.contextmanager
   def silence(self):
-    return frozen(*self.nodes.processes.values())
+    self.is_silent = True
+    try:
+      with frozen(*self.nodes.processes.values()):
+        yield
+    finally:
+      self.is_silent = False
 
 
 SCENARIOS, LOGS = [], ["demo"]
@@ -700,6 +706,86 @@ def machines_end_on_a_failure(world, one, two):
   with refused(Code.CONFIG):
     two.open_machine("narrow", "two")
     two("await-end", LONG)
+
+
+def outlast(world, driver, opening, call):
+  """Open a handle during an outage, and use it after that outage and after the next one."""
+  def fail_twice():
+    for _ in range(2):
+      with refused(None, in_doubt=None):
+        call()
+
+  def succeed():
+    for _ in range(3):  # The first answer may still be that of the outage.
+      with contextlib.suppress(Refusal):
+        return call()
+      time.sleep(0.2)
+    return call()
+
+  is_open = False
+  with world.silence(), contextlib.suppress(Refusal):  # Some bindings wait for the log as they open a handle.
+    driver(*opening)
+    is_open = True
+    fail_twice()
+  if not is_open:
+    driver(*opening)
+  succeed()
+  if opening[0] != "producer":  # After a failed record, a producer waits for `resume`.
+    with world.silence():
+      fail_twice()
+    succeed()
+  driver("close", "consumer" if opening[0] == "member" else opening[0])
+
+
+@scenario("outlasted", "outlasted-election", "outlasted-machine:partitions=3", "outlasted-name")
+def handles_outlast_an_outage(world, one, two):
+  """every kind of handle works again after an outage, whether it was opened before or during it"""
+  def read():
+    if not world.is_silent and len(written) == len(taken):
+      written.append(b"%d" % one.append(b"%d" % len(written))[1])
+    taken.append(driver.next().value)
+
+  def transact():
+    driver("begin")
+    try:
+      driver("add", "demo", *Record(b"").words())
+      driver("commit")
+    except Refusal:
+      with contextlib.suppress(Refusal):
+        driver("abort")
+      raise
+
+  def campaign():
+    driver("campaign", LONG)
+    driver("resign")
+
+  written, taken = [], []
+  machine = "machine", "outlasted-machine", "one", 60_000, 1 << 30, "no"
+  one("producer", "outlasted")
+  with world.driver(timeout_ms=400) as driver:
+    for opening in (("consumer", "outlasted", "start", "follow"), ("member", "outlasted", "group", "auto", "follow")):
+      outlast(world, driver, opening, read)
+      equal(taken, written, f"the records of the {opening[0]}")
+      one("trim", "outlasted", 0, len(written))
+    outlast(world, driver, ("producer", "demo"), lambda: driver.append(b""))
+    outlast(world, driver, ("transactor", "named", "outlasted-name"), transact)
+    outlast(world, driver, ("election", "outlasted-election", "one", 60_000), campaign)
+    outlast(world, driver, machine, lambda: driver.read("a"))
+    outlast(world, driver, machine, lambda: driver.submit("get a"))
+
+
+@scenario("exited", "exited-machine:partitions=3")
+def a_program_exits_at_any_time(world, one, two):
+  """a program that exits with open and busy handles ends with its own status"""
+  for count in (0, 1, 200):
+    with world.driver() as driver:
+      driver("producer", "exited")
+      driver("member", "exited", "group", "auto", "follow")
+      driver.open_machine("exited-machine", "one")
+      for _ in range(count):
+        driver("send", *Record(bytes(1000)).words())
+      driver.tell("exit")
+      equal(driver.process.wait(60), 7, "the status")
 
 
 @contextlib.contextmanager

@@ -164,6 +164,28 @@ void dp_consumer_serve(void *context)
 	}
 }
 
+int dp_consumer_tell(struct quorate_consumer *consumer)
+{
+	consumer->has_told = consumer->handle.error != QUORATE_OK;
+	return dp_handle_error(&consumer->handle);
+}
+
+void dp_consumer_retry(struct quorate_consumer *consumer)
+{
+	if (!consumer->has_told || !dp_error_may_pass(consumer->handle.error) ||
+	    (consumer->member != NULL && consumer->member->is_leaving))
+		return;
+	consumer->has_told = false;
+	consumer->handle.error = QUORATE_OK;
+	if (consumer->member != NULL)
+		dp_member_restart(consumer->member);
+	for (uint32_t i = 0; i < consumer->source_count; i++) {
+		if (dp_error_may_pass(consumer->sources[i].at.error))
+			dp_source_read_again(&consumer->sources[i]);
+	}
+	consumer->due_ns = 0;
+}
+
 /* ---- taking records ---- */
 
 /** The source of the next record, or NULL if it is not known. */
@@ -391,10 +413,12 @@ bool dp_consumer_take_own(struct quorate_consumer *consumer, struct quorate_reco
 
 static int check_ready(void *context)
 {
-	const struct quorate_consumer *consumer = context;
+	struct quorate_consumer *consumer = context;
 
 	if (consumer->handle.error != QUORATE_OK)
-		return dp_handle_error(&consumer->handle);
+		return dp_consumer_tell(consumer);
+	if (consumer->phase == DP_PHASE_FINDING)
+		return dp_handle_check_search(&consumer->handle);
 	if (consumer->member != NULL && !consumer->member->is_leaving &&
 	    !(consumer->is_current && dp_member_is_settled(consumer->member)))
 		return QUORATE_AGAIN;
@@ -461,6 +485,7 @@ static int await_record(struct quorate_consumer *consumer, int timeout_ms)
 {
 	dp_prefetcher_release(consumer->prefetcher);
 	consumer->was_refused = false;
+	dp_consumer_retry(consumer);
 	if (consumer->member != NULL)
 		dp_share_resume(consumer, timeout_ms != 0);
 	if (has_record(consumer))
@@ -471,6 +496,7 @@ static int await_record(struct quorate_consumer *consumer, int timeout_ms)
 
 int quorate_consumer_ready(struct quorate_consumer *consumer, int timeout_ms)
 {
+	dp_consumer_retry(consumer);
 	return dp_wait(consumer->handle.client, timeout_ms, check_ready, consumer);
 }
 

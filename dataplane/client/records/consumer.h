@@ -49,6 +49,7 @@ struct quorate_consumer {
 	enum dp_consumer_phase phase;
 	struct dp_prefetcher *prefetcher;
 	qr_ns due_ns;
+	bool has_told;		   /* the caller has got the handle's error */
 	uint64_t log_id;	   /* the group of partition 0, whose number is never used again */
 	struct dp_source *sources; /* in ascending order of partitions */
 	uint32_t source_count;
@@ -104,6 +105,10 @@ void dp_source_read_again(struct dp_source *source);
 bool dp_consumer_take_own(struct quorate_consumer *consumer, struct quorate_record *ret_record);
 /** Advance everything that the consumer does. Not from a completion. */
 void dp_consumer_serve(void *context);
+/** As dp_handle_error, for a result that the caller gets. */
+int dp_consumer_tell(struct quorate_consumer *consumer);
+/** Continue at the positions if the caller has been told of an outage. */
+void dp_consumer_retry(struct quorate_consumer *consumer);
 
 /* consumer_group.c */
 /** Become a member, once the sources exist. Errors: NO_MEMORY. */

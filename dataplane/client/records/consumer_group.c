@@ -130,7 +130,7 @@ void dp_share_serve(struct quorate_consumer *consumer, qr_ns now_ns)
 
 		dp_member_add(member, at->group, at->replicas, at->node);
 	}
-	if (handle->error != QUORATE_OK)
+	if (handle->error != QUORATE_OK && !dp_error_may_pass(handle->error))
 		dp_member_leave(member);
 	dp_member_turn(member, now_ns);
 	if (member->error != QR_OK && handle->error == QUORATE_OK) {
@@ -295,7 +295,7 @@ int quorate_consumer_mark(struct quorate_consumer *consumer, uint32_t partition,
 	return QUORATE_OK;
 }
 
-/** A consumer that has failed leaves its group, so its error comes after that. */
+/** A consumer that has ended leaves its group, so its error comes after that. */
 static int check_committed(void *context)
 {
 	struct quorate_consumer *consumer = context;
@@ -310,7 +310,7 @@ static int check_committed(void *context)
 		return dp_explain(QUORATE_NO_SPACE);
 	}
 	if (consumer->handle.error != QUORATE_OK)
-		return dp_handle_error(&consumer->handle);
+		return dp_consumer_tell(consumer);
 	consumer->has_lost = member->has_lost = false;
 	if (!has_lost)
 		return QUORATE_OK;
@@ -332,6 +332,8 @@ static int commit(struct quorate_consumer *consumer, bool leaves, int timeout_ms
 		}
 		return dp_handle_error(&consumer->handle);
 	}
+	if (!leaves)
+		dp_consumer_retry(consumer);
 	mark_taken(consumer);
 	dp_member_flush(consumer->member);
 	if (leaves)

@@ -106,11 +106,11 @@ void quorate_election_close(struct quorate_election *election)
 /** The result of a call that cannot finish yet: AGAIN, or an error, which is reported once. */
 static int check_trouble(struct quorate_election *election)
 {
-	const struct dp_handle *handle = &election->handle;
+	struct dp_handle *handle = &election->handle;
 	int error = (int)election->candidate.error;
 
-	if (handle->error != QUORATE_OK)
-		return dp_handle_error(handle);
+	if (!is_found(election))
+		return dp_handle_check_search(handle);
 	election->candidate.error = QR_OK;
 	if (error == QUORATE_EXPIRED) {
 		return DP_REFUSE(QR_TIMED_OUT,

@@ -7,6 +7,7 @@
 #include "consensus/base/log_settings.h"
 
 #define POLICY_AGE_NS (1000 * QR_MS) /* an older description refuses no record */
+#define TELL_NS (100 * QR_MS)	     /* for all threads that wait to get a search's error */
 #define USUAL_MAX_BYTES (1u << 20)   /* of a record, unless the log or the nodes set a limit */
 
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
@@ -27,8 +28,10 @@ int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, cons
 
 void dp_handle_note_served(struct dp_handle *handle, qr_ns now_ns)
 {
-	if (dp_was_absent(handle->client, now_ns - handle->served_ns))
+	if (dp_was_absent(handle->client, now_ns - handle->served_ns)) {
 		handle->lookup = (struct dp_lookup_state){0};
+		handle->search_error = QUORATE_OK;
+	}
 	handle->served_ns = now_ns;
 }
 
@@ -54,19 +57,39 @@ bool dp_handle_find(struct dp_handle *handle)
 		handle->first_group = dp_lookup_known(handle->client, handle->stored, 0)->group;
 		handle->record_max_bytes =
 			dp_lookup_policy(handle->client, handle->first_group).record_max_bytes;
+	} else if (dp_error_may_pass(error)) {
+		handle->search_error = error;
+		handle->reason = *quorate_own_reason();
+		handle->told_ns = 0;
+		handle->lookup = (struct dp_lookup_state){0};
+		(void)dp_lookup_all(handle->client, &handle->lookup, DP_DEPTH_MAJORITY);
 	} else if (error != QUORATE_AGAIN) {
 		dp_handle_end(handle, error);
 	}
 	return error == QUORATE_OK;
 }
 
+int dp_handle_check_search(struct dp_handle *handle)
+{
+	qr_ns now_ns = dp_time_now();
+
+	if (handle->error != QUORATE_OK)
+		return dp_handle_error(handle);
+	if (handle->search_error == QUORATE_OK || handle->partition_count != 0)
+		return QUORATE_AGAIN;
+	if (handle->told_ns == 0)
+		handle->told_ns = now_ns;
+	if (now_ns > handle->told_ns + TELL_NS)
+		return QUORATE_AGAIN;
+	*quorate_own_reason() = handle->reason;
+	return handle->search_error;
+}
+
 int dp_handle_check_found(void *context)
 {
 	struct dp_handle *handle = context;
 
-	if (dp_handle_find(handle))
-		return QUORATE_OK;
-	return handle->error != QUORATE_OK ? dp_handle_error(handle) : QUORATE_AGAIN;
+	return dp_handle_find(handle) ? QUORATE_OK : dp_handle_check_search(handle);
 }
 
 /** The count by the client's description, if that has all added partitions of this very log. */

@@ -23,17 +23,31 @@ struct dp_handle {
 	uint64_t watched_edition;  /* in the description of this round */
 	uint32_t record_max_bytes; /* the log's own limit in that description; 0: none */
 	int error;		   /* that has ended the whole handle */
-	struct dp_reason reason;   /* of that error */
+	int search_error;	 /* of the latest search, which may pass; the next one is running */
+	qr_ns told_ns;		 /* when a caller first got that error; 0: none has */
+	struct dp_reason reason; /* of either error */
 };
+
+/** True for the errors of an outage, after which the same call may succeed. */
+static inline bool dp_error_may_pass(int error)
+{
+	return error == QUORATE_TIMED_OUT || error == QUORATE_NO_QUORUM || error == QUORATE_BUSY ||
+	       error == QUORATE_LOCKED || error == QUORATE_NO_SPACE;
+}
 
 /** Errors: CONFIG: no log can have this name. */
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
 		   const char *verb);
 /** Note that the task runs. After an absence, the search for the log begins again. */
 void dp_handle_note_served(struct dp_handle *handle, qr_ns now_ns);
-/** Continue to look for the log; an error ends the handle. @return whether it is found. */
+/** Continue to look for the log, also through outages. @return whether it is found. */
 bool dp_handle_find(struct dp_handle *handle);
-/** The same as a dp_check_fn, with the handle as its context. */
+/**
+ * The result of a call that needs the log before it is found: AGAIN, or an error with its reason.
+ * The calls that were waiting get the error of an outage, and later ones wait for the next search.
+ */
+int dp_handle_check_search(struct dp_handle *handle);
+/** Both as a dp_check_fn, with the handle as its context. */
 int dp_handle_check_found(void *context);
 /**
  * Look for partitions that were added to the log. Call it whenever the task runs: the client then

@@ -267,8 +267,8 @@ static int check_submitted(void *context)
 	struct quorate_machine *machine = submission->machine;
 	int error = dp_machine_check_alive(machine);
 
-	if (error == QUORATE_OK && !machine->is_found)
-		return QUORATE_AGAIN;
+	if (!machine->is_found)
+		return dp_handle_check_search(&machine->handle);
 	if (error != QUORATE_OK)
 		return error;
 	error = machine->caller != NULL
@@ -391,6 +391,18 @@ static int check_result(void *context)
 	return (int)error;
 }
 
+/** An instance outlasts an outage before its start as it does a later one. */
+static int check_early_event(struct quorate_machine *machine, qr_ns now_ns)
+{
+	int error = dp_handle_check_search(&machine->handle);
+
+	if (machine->handle.error != QUORATE_OK || machine->instance->config.is_observer)
+		return error;
+	if (error != QUORATE_AGAIN)
+		dp_instance_miss_start(machine->instance, (enum qr_error)error, now_ns);
+	return (int)dp_instance_next(machine->instance);
+}
+
 static int check_event(void *context)
 {
 	struct quorate_machine *machine = context;
@@ -398,10 +410,8 @@ static int check_event(void *context)
 	qr_ns now_ns = dp_time_now();
 	enum qr_error error;
 
-	if (!machine->is_found) {
-		return machine->handle.error != QUORATE_OK ? dp_machine_check_alive(machine)
-							   : QUORATE_AGAIN;
-	}
+	if (!machine->is_found)
+		return check_early_event(machine, now_ns);
 	if (machine->has_event && now_ns > machine->polled_ns + DP_MACHINE_POLL_NS) {
 		dp_instance_finish_event(instance);
 		instance->due_ns = 0;

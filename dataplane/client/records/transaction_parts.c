@@ -41,10 +41,10 @@ int dp_transaction_find_log(struct quorate_transactor *transactor, const char *n
 	}
 	if (log->handle.partition_count == 0)
 		dp_handle_note_served(&log->handle, dp_time_now());
-	if (!dp_handle_find(&log->handle)) {
-		log->is_gone = log->handle.error != QUORATE_OK;
-		return log->is_gone ? dp_handle_error(&log->handle) : QUORATE_AGAIN;
-	}
+	error = dp_handle_check_found(&log->handle);
+	log->is_gone = error != QUORATE_OK && error != QUORATE_AGAIN;
+	if (error != QUORATE_OK)
+		return error;
 	/* Within one transaction, a key keeps its partition. */
 	if (log->chosen_for != transactor->machine.id.number) {
 		count = dp_handle_watch(&log->handle);

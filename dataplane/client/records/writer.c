@@ -186,12 +186,9 @@ static void find_log(struct quorate_writer *writer)
 
 int dp_writer_check_found(void *context)
 {
-	const struct quorate_writer *writer = context;
+	struct quorate_writer *writer = context;
 
-	if (writer->sinks != NULL)
-		return QUORATE_OK;
-	return writer->handle.error != QUORATE_OK ? dp_handle_error(&writer->handle)
-						  : QUORATE_AGAIN;
+	return writer->sinks != NULL ? QUORATE_OK : dp_handle_check_search(&writer->handle);
 }
 
 int quorate_writer_partitions(struct quorate_writer *writer, int timeout_ms, uint32_t *ret_count)
@@ -276,7 +273,7 @@ void quorate_writer_resume(struct quorate_writer *writer)
 
 	writer->failed = NULL;
 	if (writer->sinks == NULL) {
-		handle->error = QUORATE_OK;
+		handle->error = handle->search_error = QUORATE_OK;
 		handle->partition_count = 0;
 		handle->lookup = (struct dp_lookup_state){0};
 		find_log(writer);

@@ -81,6 +81,15 @@ void dp_instance_start(struct dp_instance *instance,
 	init_candidate(instance, &instance->saver.candidate, DP_SNAPSHOTS, SAVER_LEASES);
 }
 
+void dp_instance_miss_start(struct dp_instance *instance, enum qr_error error, qr_ns now_ns)
+{
+	instance->now_ns = now_ns;
+	dp_instance_warn(instance, DP_READING, error);
+	instance->syncs.confirmed = instance->syncs.count;
+	instance->syncs.error = error;
+	instance->syncs.activity = DP_SYNCING;
+}
+
 /** Stop all work but the resignations. */
 static void halt(struct dp_instance *instance)
 {

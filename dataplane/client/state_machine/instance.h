@@ -151,6 +151,8 @@ struct dp_instance *dp_instance_create(struct qr_arena *arena, struct dp_client 
 /** Before the first turn. */
 void dp_instance_start(struct dp_instance *instance,
 		       const struct dp_machine_place places[DP_MACHINE_PARTITIONS]);
+/** Before the start: the owner cannot find the log for now. Warn, and fail the waiting syncs. */
+void dp_instance_miss_start(struct dp_instance *instance, enum qr_error error, qr_ns now_ns);
 /** Detach a started instance from its client. */
 void dp_instance_remove(struct dp_instance *instance);
 void dp_instance_turn(struct dp_instance *instance, qr_ns now_ns);

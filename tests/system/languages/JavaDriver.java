@@ -251,6 +251,7 @@ public final class JavaDriver {
       case "fence" -> say(producer.fence(partition(1)));
       case "lift" -> producer.liftFence(partition(1));
       case "trim" -> client.trim(words[1], partition(2), number(3));
+      case "exit" -> System.exit(7);
       case "flood" -> flood();
       case "consumer", "member" -> {
         explicit = words[3].equals("explicit");
@@ -320,7 +321,8 @@ public final class JavaDriver {
 
   public static void main(String[] arguments) throws IOException {
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
-    try (Client client = arguments.length == 0 ? Client.connect() : Client.connect(arguments[0], arguments[1])) {
+    try (Client client = arguments.length == 0 ? Client.connect()
+        : Client.connect(Map.of("endpoints", arguments[0], "cluster", arguments[1], "timeout_ms", arguments[2]))) {
       JavaDriver driver = new JavaDriver(client);
       System.out.println("ok");
       for (String line = input.readLine(); line != null; line = input.readLine()) {

@@ -1,6 +1,7 @@
 """The driver of quorate.aio. It ends every WAIT by a cancellation. README.md describes the protocol."""
 
 import asyncio
+import contextlib
 import inspect
 import sys
 
@@ -119,12 +120,13 @@ class Driver(python_driver.Driver):
 
 async def main():
   try:
-    client = await quorate.aio.connect(*sys.argv[1:])
+    client = await quorate.aio.connect(**python_driver.settings())
   except quorate.Error as error:
     return refuse(error)
   lines = asyncio.StreamReader(limit=1 << 26)
-  await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
-  async with client:
+  pipe, _ = await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
+  async with client, contextlib.AsyncExitStack() as stack:
+    stack.callback(pipe.close)
     driver = Driver(client)
     answer(None)
     async for line in lines:

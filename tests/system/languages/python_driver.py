@@ -93,6 +93,9 @@ class Driver:
     if closing := vars(self).pop(kind, None):
       closing.close()
 
+  def do_exit(self):
+    sys.exit(7)
+
   def do_producer(self, log):
     self.deliveries.clear()
     self.producer = self.client.producer(log)
@@ -220,9 +223,13 @@ class Driver:
     self.machine.wait(seconds(wait))
 
 
+def settings():
+  return dict(zip(("endpoints", "cluster", "timeout_ms"), sys.argv[1:]))
+
+
 def main():
   try:
-    client = quorate.Client(*sys.argv[1:])
+    client = quorate.Client(**settings())
   except quorate.Error as error:
     return refuse(error)
   with client:

@@ -176,6 +176,8 @@ func run(command string, words []string) []any {
 			records = append(records, quorate.Record{Value: fromHex(word)})
 		}
 		deliveries = append(deliveries, must(producer.SendAt(ctx, partition(words[0]), number(words[1]), records...)))
+	case "exit":
+		os.Exit(7)
 	case "flood":
 		record := quorate.Record{Value: make([]byte, number(words[1]))}
 		for left := number(words[0]); left > 0; left-- {
@@ -269,8 +271,8 @@ func answer(step func() []any) {
 
 func main() {
 	answer(func() []any {
-		arguments := append(os.Args[1:], "", "")
-		client = must(quorate.Connect(ctx, arguments[0], arguments[1]))
+		arguments := append(os.Args[1:], "", "", "")
+		client = must(quorate.Connect(ctx, arguments[0], arguments[1], quorate.Set("timeout_ms", arguments[2])))
 		return nil
 	})
 	if client == nil {

@@ -208,6 +208,7 @@ impl Objects {
             ["trim", log, partition, before] => {
                 style.finish(client.trim(log, number(partition), number(before))).await?
             }
+            ["exit"] => std::process::exit(7),
             ["flood", count, size] => {
                 let (producer, value) = (open(&mut self.producer), vec![0; number(size)]);
                 for _ in 0..number::<u64>(count) {
@@ -360,7 +361,7 @@ fn describe(record: &Record) -> String {
 
 async fn serve(style: Style, arguments: Vec<String>) {
     let builder = match &arguments[..] {
-        [endpoints, cluster] => Client::connect().endpoints(endpoints).cluster(cluster),
+        [endpoints, cluster, timeout_ms] => Client::connect().endpoints(endpoints).cluster(cluster).set("timeout_ms", timeout_ms),
         _ => Client::connect(),
     };
     let client = match style.finish(builder).await {
