@@ -81,6 +81,40 @@ def explains_a_bad_library(nodes):
   check("QuorateException: libquorate 0.4.0 is too old" in said, said)
 
 
+LOADERS = """
+import java.lang.ref.WeakReference;
+import java.net.*;
+import java.nio.file.Path;
+
+class Loaders {
+  static ClassLoader use(String classes) throws Exception {
+    ClassLoader loader = new URLClassLoader(new URL[] {Path.of(classes).toUri().toURL()}, ClassLoader.getPlatformClassLoader());
+    Class<?> type = loader.loadClass("quorate.Client");
+    try (AutoCloseable client = (AutoCloseable) type.getMethod("connect").invoke(null)) {
+      type.getMethod("producer", String.class, java.util.Map.class).invoke(client, "demo", java.util.Map.of());
+    }
+    return loader;
+  }
+
+  public static void main(String[] arguments) throws Exception {
+    ClassLoader first = use(arguments[0]);
+    WeakReference<ClassLoader> second = new WeakReference<>(use(arguments[0]));
+    for (int i = 0; i < 300 && second.get() != null; i++) {
+      System.gc();
+      Thread.sleep(100);
+    }
+    System.out.println(second.get() == null && use(arguments[0]) != first ? "unloaded" : "leaked");
+  }
+}
+"""
+
+
+def several_class_loaders(nodes):
+  """two class loaders use the binding at once, and one is unloaded and replaced, as in a redeployed application"""
+  for library in ({}, {"QUORATE_LIBRARY": f"{LIBRARY}/libquorate.so.0", "LD_LIBRARY_PATH": ""}):
+    equal(run(*JAVA, write("Loaders.java", LOADERS), classes(), QUORATE_CONFIG=nodes.config, QUORATE_CONTEXT="", **library), "unloaded\n", "the loaders")
+
+
 MOVED = """
 import java.nio.file.*;
 import quorate.*;
@@ -153,4 +187,4 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([matches_the_headers, *map(own_test, OWN_TESTS), explains_a_bad_library, a_found_cluster_stays_the_same, manual], make)
+  tap.run([matches_the_headers, *map(own_test, OWN_TESTS), explains_a_bad_library, several_class_loaders, a_found_cluster_stays_the_same, manual], make)

@@ -85,6 +85,7 @@ cluster_tests = {
   'machine_repairs': {'timeout': 420, 'gate': true, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'machine_restores': {'timeout': 900, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'machine_survivors': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
+  'runtimes': {'timeout': 300, 'gate': true, 'tools': ['runtimes'], 'needs': [libquorate.get_shared_lib()]},
   'elections': {'timeout': 420, 'gate': true, 'needs': [libquorate.get_shared_lib()]},
   'elected_jobs': {'timeout': 300, 'gate': true},
   'groups': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},

@@ -5,6 +5,8 @@ share a client, and records leave while the application does something else. Onl
 
 An operation with several steps is a coroutine that awaits Pump.wait, so that quorate.aio can share it. Here that wait blocks, and `block` runs
 the coroutine without an event loop.
+
+Under gevent and eventlet, the thread is a greenlet.
 """
 
 from __future__ import annotations
@@ -13,7 +15,7 @@ import collections
 import contextlib
 import math
 import os
-import select
+import selectors
 import signal
 import threading
 import time
@@ -109,11 +111,10 @@ class Pump:
     self._stopping = False
     self._failure: Exception | None = None
     self._garbage: collections.deque[Handle] = collections.deque()
-    self._bell, self._rope = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)  # quorate_background_wake needs the lock, which finalizers must not take
-    for end in (self._bell, self._rope):
-      weakref.finalize(self, os.close, end).atexit = False  # not sooner: a finalizer may ring at any time
+    self._bell = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_NONBLOCK)  # quorate_background_wake needs the lock, which finalizers must not take
+    weakref.finalize(self, os.close, self._bell).atexit = False  # not sooner: a finalizer may ring at any time
     _pumps.add(self)
-    self._thread = threading.Thread(target=self._run, args=(settings,), name="quorate", daemon=True)
+    self._thread = threading.Thread(target=self._run, args=(settings, threading.get_native_id()), name="quorate", daemon=True)
     self._thread.start()
 
   def call(self, handle: Handle | None, attempt: Callable[[], Any], timeout: float | None = None, unanswered: int = 0) -> None:
@@ -221,8 +222,7 @@ class Pump:
       raise UsageError(REENTRY)
 
   def _ring(self) -> None:
-    with contextlib.suppress(BlockingIOError):  # a full pipe wakes the thread too
-      os.write(self._rope, b"!")
+    os.eventfd_write(self._bell, 1)
 
   def _wake_callers(self) -> None:
     while self._waiters:
@@ -236,16 +236,19 @@ class Pump:
       raise UsageError("this object or its client is closed: open a new one")
     raise UsageError(REENTRY)
 
-  def _run(self, settings: Mapping[bytes, bytes]) -> None:
-    signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - {signal.SIGSEGV, signal.SIGBUS, signal.SIGABRT})  # signals must wake the main thread
+  def _run(self, settings: Mapping[bytes, bytes], creator_id: int) -> None:
+    if threading.get_native_id() != creator_id:  # A greenlet shares the signal mask of its creator.
+      signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - {signal.SIGSEGV, signal.SIGBUS, signal.SIGABRT})  # signals must wake the main thread
     try:
       self._connect(settings)
-      sleeper = select.poll()
-      sleeper.register(self._bell, select.POLLIN)
-      sleeper.register(self.library.quorate_fd(self.client), select.POLLIN)
-      while not self._stopping:
-        if (self._bell, select.POLLIN) in sleeper.poll(self._turn()):
-          os.read(self._bell, 4096)
+      with getattr(selectors, "PollSelector", selectors.SelectSelector)() as sleeper:  # eventlet has no poll
+        bell = sleeper.register(self._bell, selectors.EVENT_READ), selectors.EVENT_READ
+        sleeper.register(self.library.quorate_fd(self.client), selectors.EVENT_READ)
+        while not self._stopping:
+          wait_ms = self._turn()
+          # A greenlet continues in the child of a fork, and must not take the parent's wake-up.
+          if bell in sleeper.select(None if wait_ms < 0 else wait_ms / 1000) and not self._stopping:
+            os.eventfd_read(self._bell)
     except Exception as failure:  # the callers raise it
       self._failure = failure
     with self._lock:

@@ -2,6 +2,7 @@ package quorate;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.lang.foreign.SymbolLookup;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -73,10 +74,11 @@ final class Native {
     try {
       String library = System.getenv("QUORATE_LIBRARY");
       if (library != null && !library.isEmpty()) {
-        System.load(Path.of(library).toAbsolutePath().toString());
+        // System.load would reserve the file for this class loader.
+        SymbolLookup.libraryLookup(Path.of(library).toAbsolutePath(), java.lang.foreign.Arena.global());
       }
       loadShim();
-    } catch (IOException | UnsatisfiedLinkError e) {
+    } catch (IOException | IllegalArgumentException | UnsatisfiedLinkError e) {
       throw new QuorateException(ErrorCode.UNSUPPORTED, "cannot load libquorate (" + e.getMessage()
           + "): install libquorate0 0.6.0 or later, or set QUORATE_LIBRARY to its file; java.io.tmpdir must allow"
           + " executable files", false, e);
