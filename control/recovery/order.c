@@ -5,6 +5,7 @@
 #include "consensus/base/search.h"
 #include "consensus/seal/alias.h"
 #include "control/recovery/backup/access.h"
+#include "control/recovery/bucket/credentials.h"
 #include "control/recovery/order.h"
 #include "control/recovery/serve/serve.h"
 #include "dataplane/keys/keys.h"
@@ -20,8 +21,13 @@ static struct tool_round this_round;
 
 json_t *tool_order_read(void)
 {
+	json_t *order;
+
 	dp_keys_hide();
-	return json_loadf(stdin, 0, NULL);
+	order = json_loadf(stdin, 0, NULL);
+	if (tool_order_number(order, "credentials_fd") != 0)
+		archive_credentials_share((int)tool_order_number(order, "credentials_fd"));
+	return order;
 }
 
 const char *tool_order_text(const json_t *order, const char *name)

@@ -10,9 +10,11 @@ import os
 import shutil
 import subprocess
 import time
+from pathlib import Path
 from unittest import mock
 
 import tap  # first: it makes scripts/ importable
+import archiving
 import buckets
 import controld
 from cluster import mortal, new_key, wait_for
@@ -236,5 +238,21 @@ def freed_bundled(site):
   site.verify()
 
 
+def shared_credentials(_):
+  """a daemon's rounds share one run of the credential process, and outlast its failure"""
+  with buckets.Server() as server:
+    runs, output = Path(server.directory.name, "runs"), Path(server.directory.name, "output")
+    Path(server.credentials).write_text(f"credential_process = printf x >>{runs}; cat {output}")
+    expiry = datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=1)
+    output.write_text(json.dumps({"Version": 1, "AccessKeyId": buckets.KEY_ID, "SecretAccessKey": buckets.SECRET, "Expiration": expiry.isoformat()}))
+    with archiving.running({"control": {"nodes": "1", "archive_credentials": server.credentials}}, server.url(), nodes=1) as (_, _, archive):
+      archive.enable()
+      before = runs.read_text()
+      output.unlink()
+      for _ in range(3):
+        archive.wait_restorable()
+      equal(runs.read_text(), before, "the runs")
+
+
 if __name__ == "__main__":
-  tap.run([packed, killed, refused, damaged_objects, stand_in, window, emptied, late_trim, late_offload, freed_bundled], make)
+  tap.run([packed, killed, refused, damaged_objects, stand_in, window, emptied, late_trim, late_offload, freed_bundled, shared_credentials], make)

@@ -265,6 +265,13 @@ def test_credential_process():
     before = count_runs()
     printing(life_s=3600)
     wait_for(lambda: bucket("get a") and count_runs() > before, 60, "a run before the expiry")
+    server.faults = [buckets.EXPIRED]
+    printing(life_s=6)
+    bucket("put a 1")
+    before = count_runs()
+    output.unlink()
+    wait_for(lambda: bucket("get a") and count_runs() > before, 60, "a failed run, after which the valid credentials serve")
+    server.faults = [buckets.EXPIRED]
     server.token = None
     printing()
     bucket("put a 1")
@@ -290,6 +297,9 @@ def test_encryption():
     key = "arn:aws:kms:eu-west-1:111122223333:key/1234"
     server.encryption = {"x-amz-server-side-encryption": "aws:kms", "x-amz-server-side-encryption-aws-kms-key-id": key}
     bucket("put a 1", "DENIED", "server_side_encryption")
+    for code, words in (("InvalidKeyUsageException", "symmetric key"), ("AccessDeniedException", "kms:Decrypt")):
+      server.faults = [buckets.refusal(400, f"KMS.{code}")]
+      bucket("put a 1", "DENIED", words)
     server.token = "token"
     Path(server.credentials).write_text(f"{buckets.CREDENTIALS}aws_session_token = token\nserver_side_encryption = aws:kms\nsse_kms_key_id = {key}\n")
     equal([bucket(line) for line in ("put a 1", "get a", "list /", "delete a")], ["", "1", "a=1", ""], "the results")

@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -22,11 +23,25 @@
 #define READ_BYTES 65536
 #define REAP_TRIES 2000 /* a millisecond apart */
 #define EXIT_NOT_RUN 127
+#define CACHE_FD 3 /* in the child */
+
+/* The children keep a credential process's output here, so that it reaches no disk. */
+static _Atomic int cache_fd = -1;
+
+static bool open_cache(void)
+{
+	int fd = cache_fd < 0 ? memfd_create("credentials", MFD_CLOEXEC) : -1;
+
+	if (fd >= 0 && !atomic_compare_exchange_strong(&cache_fd, &(int){-1}, fd))
+		(void)close(fd);
+	return cache_fd >= 0;
+}
 
 static void add_credentials(const struct dp_config *config, json_t *input)
 {
 	char *path = ctl_target_bucket_credentials(config);
 
+	ctl_json_set(input, "credentials_fd", json_integer(CACHE_FD));
 	if (path != NULL)
 		ctl_json_set(input, "credentials", ctl_json_string(path));
 	free(path);
@@ -42,8 +57,9 @@ static pid_t spawn(const char *path, const char *verb, int input, int output)
 		return child;
 	(void)sigemptyset(&none);
 	(void)pthread_sigmask(SIG_SETMASK, &none, NULL);
-	if (dup2(input, STDIN_FILENO) >= 0 && dup2(output, STDOUT_FILENO) >= 0) {
-		closefrom(STDERR_FILENO + 1);
+	if (dup2(input, STDIN_FILENO) >= 0 && dup2(output, STDOUT_FILENO) >= 0 &&
+	    dup2(cache_fd, CACHE_FD) >= 0 && fcntl(CACHE_FD, F_SETFD, 0) == 0) {
+		closefrom(CACHE_FD + 1);
 		(void)execl(path, "quorate-log", "archive", verb, NULL);
 	}
 	_exit(EXIT_NOT_RUN);
@@ -112,7 +128,7 @@ json_t *ctl_archive_run(const struct dp_config *config, const struct ctl_archive
 	add_credentials(config, job->input);
 	ctl_json_set(job->input, "cluster_key_file", ctl_json_string(config->security_key));
 	if (path != NULL && input != NULL && json_dumpf(job->input, input, JSON_COMPACT) == 0 &&
-	    fflush(input) == 0 && lseek(fileno(input), 0, SEEK_SET) == 0 &&
+	    fflush(input) == 0 && lseek(fileno(input), 0, SEEK_SET) == 0 && open_cache() &&
 	    pipe2(ends, O_CLOEXEC) == 0)
 		child = spawn(path, job->verb, fileno(input), ends[1]);
 	if (child < 0) {

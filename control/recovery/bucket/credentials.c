@@ -9,15 +9,20 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <spawn.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "consensus/base/crc.h"
 #include "dataplane/host/clock.h"
 #include "dataplane/host/text.h"
 
 #define REUSE_MAX_S 300 /* after this long, the credential process runs again */
+#define RETRY_MAX_S 60	/* likewise after a failure, while the earlier credentials are valid */
+
+static int shared_fd = -1;
 
 static enum qr_error read_file(const struct archive_credential_source *source,
 			       struct archive_credentials *credentials,
@@ -100,45 +105,87 @@ static enum qr_error explain_status(int status, struct store_problem *problem)
 				 WEXITSTATUS(status));
 }
 
-/** Reuses an output for half of its remaining life. The caller holds the lock. */
-static enum qr_error ask_process(struct archive_credential_source *source,
-				 struct archive_credentials *credentials,
+/** Set the values from a process's output. `ret_life_s` is how long they remain valid. */
+static enum qr_error take_output(const char output[ARCHIVE_CREDENTIALS_BYTES],
+				 struct archive_credentials *credentials, time_t *ret_life_s,
 				 struct store_problem *problem)
 {
-	const char *command = credentials->values[ARCHIVE_PROCESS];
-	bool is_stale =
-		dp_time_now() >= source->fresh_until_ns || strcmp(command, source->command) != 0;
-	int status = 0;
 	time_t expiry;
 
-	if (is_stale) {
-		source->fresh_until_ns = 0;
-		(void)snprintf(source->command, sizeof(source->command), "%s", command);
-		status = run(command, source->place->timeout_s, source->output);
-	}
-	if (status != 0)
-		return explain_status(status, problem);
-	memcpy(credentials->output, source->output, sizeof(source->output));
+	memcpy(credentials->output, output, sizeof(credentials->output));
 	if (!archive_s3_parse_process(credentials->output, credentials->values, &expiry)) {
 		return store_problem_set(
 			problem, QR_DENIED,
 			"the credential_process must print JSON with Version 1, "
 			"AccessKeyId, SecretAccessKey, and any Expiration as in RFC 3339");
 	}
-	if (expiry != 0 && expiry < time(NULL)) {
-		return store_problem_set(problem, QR_DENIED,
-					 "the credential_process printed expired credentials; "
-					 "renew its login, or set the clock");
-	}
-	if (is_stale) {
-		time_t reuse_s = expiry == 0 ? REUSE_MAX_S : (expiry - time(NULL)) / 2;
+	*ret_life_s = expiry == 0 ? INT32_MAX : expiry - time(NULL);
+	if (*ret_life_s >= 0)
+		return QR_OK;
+	return store_problem_set(problem, QR_DENIED,
+				 "the credential_process printed expired credentials; "
+				 "renew its login, or set the clock");
+}
 
-		if (reuse_s > 0) {
-			source->fresh_until_ns =
-				dp_time_now() + qr_earlier((qr_ns)reuse_s, REUSE_MAX_S) * QR_SECOND;
-		}
+void archive_credentials_share(int fd)
+{
+	shared_fd = fcntl(fd, F_SETFD, FD_CLOEXEC) == 0 ? fd : -1;
+}
+
+static uint32_t checksum_of(const struct archive_credential_cache *cache)
+{
+	return qr_crc32c_around(cache, sizeof(*cache), 0);
+}
+
+static void load_shared(struct archive_credential_cache *cache)
+{
+	if (pread(shared_fd, cache, sizeof(*cache), 0) != sizeof(*cache) ||
+	    cache->checksum != checksum_of(cache))
+		explicit_bzero(cache, sizeof(*cache));
+}
+
+/** Reuse the output for half of its remaining life. A failed write only costs another run. */
+static void keep(struct archive_credential_cache *cache, time_t life_s, qr_ns max_s)
+{
+	cache->fresh_until_ns = dp_time_now() + qr_earlier((qr_ns)life_s / 2, max_s) * QR_SECOND;
+	cache->checksum = checksum_of(cache);
+	(void)!pwrite(shared_fd, cache, sizeof(*cache), 0);
+}
+
+/** While the process fails, its earlier credentials serve until they expire. Needs the lock. */
+static enum qr_error ask_process(struct archive_credential_source *source,
+				 struct archive_credentials *credentials,
+				 struct store_problem *problem)
+{
+	const char *command = credentials->values[ARCHIVE_PROCESS];
+	struct archive_credential_cache *cache = &source->cache;
+	char output[ARCHIVE_CREDENTIALS_BYTES];
+	struct store_problem ignored;
+	enum qr_error error;
+	time_t life_s = 0;
+	int status;
+
+	if (cache->command[0] == '\0')
+		load_shared(cache);
+	if (atomic_exchange(&source->is_refused, false) || strcmp(command, cache->command) != 0) {
+		explicit_bzero(cache, sizeof(*cache));
+		(void)snprintf(cache->command, sizeof(cache->command), "%s", command);
 	}
-	return QR_OK;
+	if (dp_time_now() < cache->fresh_until_ns &&
+	    take_output(cache->output, credentials, &life_s, &ignored) == QR_OK)
+		return QR_OK;
+	status = run(command, source->place->timeout_s, output);
+	error = status == 0 ? take_output(output, credentials, &life_s, problem)
+			    : explain_status(status, problem);
+	if (error == QR_OK) {
+		memcpy(cache->output, output, sizeof(output));
+		keep(cache, life_s, REUSE_MAX_S);
+	} else if (take_output(cache->output, credentials, &life_s, &ignored) == QR_OK) {
+		keep(cache, life_s, RETRY_MAX_S);
+		error = QR_OK;
+	}
+	explicit_bzero(output, sizeof(output));
+	return error;
 }
 
 /** Each value goes into a header, so it must be one word. */

@@ -82,14 +82,16 @@ static const struct cause {
 	{" RequestTimeout RequestTimeoutException BadDigest XAmzContentSHA256Mismatch "
 	 "IncompleteBody 408 ",
 	 QR_IO, "the upload was damaged or too slow; check the network"},
-	{" KMS.NotFoundException KMS.DisabledException KMS.KMSInvalidStateException "
-	 "InvalidEncryptionAlgorithmError ",
-	 QR_DENIED, "the encryption is refused; check server_side_encryption and its key"},
 	{" EntityTooLarge 413 ", QR_CONFIG,
 	 "the server or a proxy refuses large objects; let it accept 64 MiB"},
 	{" 501 505 ", QR_CONFIG, "the server lacks a part of S3's protocol; use another server"},
 	{" InternalError OperationAborted ConditionalRequestConflict PriorRequestNotComplete 5xx ",
 	 QR_IO, "the server has failed; try again later"},
+	{" KMS.AccessDeniedException ", QR_DENIED,
+	 "the key of server_side_encryption is refused; grant kms:GenerateDataKey and kms:Decrypt"},
+	{" KMS.* InvalidEncryptionAlgorithmError ", QR_DENIED,
+	 "the encryption is refused; server_side_encryption needs an enabled, symmetric key in the "
+	 "bucket's region"},
 	{" 200 204 206 ", QR_IO, "the answer is damaged or unsorted; check the server"},
 	{" 416 ", QR_CHECKSUM, "the object is truncated; put an intact copy back"},
 	{" 401 403 ", QR_DENIED,
@@ -134,7 +136,8 @@ static enum qr_error judge(const struct s3 *s3, struct request *request,
 	(void)snprintf(status, sizeof(status), " %ld ", request->status);
 	while (cause->words != NULL && !strstr(cause->words, code) &&
 	       !strstr(cause->words, status) &&
-	       !(request->status / 100 == 5 && strstr(cause->words, " 5xx ")))
+	       !(request->status / 100 == 5 && strstr(cause->words, " 5xx ")) &&
+	       !(strncmp(code, " KMS.", 5) == 0 && strstr(cause->words, " KMS.* ")))
 		cause++;
 	if ((request->status == 301 || request->status == 400) && cause->error == QR_CONFIG &&
 	    refusal->region[0] != '\0' && strcmp(refusal->region, s3->place.region) != 0) {
@@ -426,7 +429,7 @@ static enum qr_error perform(struct archive_bucket *bucket, struct request *requ
 			until_ns = now_ns + (qr_ns)s3->place.timeout_s * QR_SECOND;
 		if (error == QR_DENIED && may_renew &&
 		    credentials.values[ARCHIVE_PROCESS][0] != '\0') {
-			s3->source.fresh_until_ns = 0; /* the process may have newer credentials */
+			s3->source.is_refused = true; /* the process may have newer credentials */
 			may_renew = false;
 			continue;
 		}
@@ -491,8 +494,7 @@ static void fini(struct archive_bucket *bucket)
 	archive_buffer_fini(&s3->idle);
 	(void)pthread_mutex_destroy(&s3->lock);
 	(void)pthread_mutex_destroy(&s3->source.lock);
-	explicit_bzero(s3->source.command, sizeof(s3->source.command));
-	explicit_bzero(s3->source.output, sizeof(s3->source.output));
+	explicit_bzero(&s3->source.cache, sizeof(s3->source.cache));
 }
 
 enum qr_error archive_s3_create(const char *url, const char *credentials,
