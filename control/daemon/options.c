@@ -31,8 +31,8 @@ static const struct ctl_usage_item items[] = {
 	 "Trust the network: credentials without TLS; changes by any caller unless the cluster is "
 	 "secured",
 	 AT(insecure), NULL},
-	{"behind-nat", 0, NULL, "Listen at all IPv4 addresses, as in a container",
-	 AT(is_behind_nat), NULL},
+	{"behind-nat", 0, NULL, "Listen at all addresses, as in a container", AT(is_behind_nat),
+	 NULL},
 	{"check", 0, NULL, "Check the configuration, say what would be served, and exit", AT(check),
 	 NULL},
 	{"version", 'V', NULL, "Print the version", AT(version), NULL},

@@ -18,6 +18,8 @@
 #include "control/shared/base/complain.h"
 #include "control/shared/base/heap.h"
 
+#include "dataplane/config/hosts.h"
+#include "dataplane/host/listener.h"
 #include "dataplane/keys/keys.h"
 
 #include <errno.h>
@@ -59,17 +61,13 @@ static void accept_connections(struct kafka_gateway *gateway, struct kafka_watch
 
 static enum qr_error listen_at(struct kafka_gateway *gateway, struct wire_address at)
 {
-	int family = qr_ip_family(at.ip);
-	union qr_socket_address address;
-	socklen_t size_bytes = qr_address_to_socket(at.ip, at.port, family, &address);
-	int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	int fd = dp_listener_open(at.ip, at.port, SOCK_NONBLOCK);
 	char text[QR_ADDRESS_BYTES];
 	const int on = 1;
 
 	gateway->listener.fd = fd;
-	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) != 0 ||
-	    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0 || /* is inherited */
-	    bind(fd, &address.any, size_bytes) != 0 || listen(fd, SOMAXCONN) != 0) {
+	/* Connections inherit the option. */
+	if (fd < 0 || setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) != 0) {
 		int cause = errno;
 
 		ctl_complain("cannot listen at %s: %s; check 'kafka' in the node's section",
@@ -117,7 +115,7 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 	dp_keys_random(&gateway->groups.prng, sizeof(gateway->groups.prng));
 	gateway->store = kafka_store_create(gateway);
 	if (gateway->policy.is_behind_nat)
-		address.ip = qr_ip_of_v4(INADDR_ANY);
+		address.ip = dp_hosts_anywhere(gateway->config, address.ip);
 	return listen_at(gateway, address);
 }
 

@@ -158,7 +158,7 @@ static void read_options(int argc, char **argv, struct options *options)
 		{"insecure", 0, NULL, "Trust the network: SASL without TLS",
 		 offsetof(struct options, policy.is_insecure), NULL},
 		{"behind-nat", 0, NULL,
-		 "Listen at all IPv4 addresses, as in a container, and let clients on its network "
+		 "Listen at all addresses, as in a container, and let clients on its network "
 		 "connect directly",
 		 offsetof(struct options, policy.is_behind_nat), NULL},
 		{"version", 'V', NULL, "Print the version", offsetof(struct options, version),

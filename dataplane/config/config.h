@@ -147,6 +147,7 @@ struct dp_config {
 	uint32_t datagram_max_bytes;	       /* 0: by link */
 	uint32_t election_timeout_ms;
 	uint32_t heartbeat_ms;
+	char family[48]; /* ipv4, ipv6, or an address of either */
 
 	/* [storage] */
 	bool direct_io;
@@ -328,6 +329,8 @@ char *dp_config_shared_sockets(const struct dp_config *config);
 
 const char *dp_profile_name(enum dp_profile profile);
 const char *dp_link_name(enum dp_link link);
+/** True if a host name with addresses of both families stands for its IPv6 address. */
+bool dp_config_prefers_ipv6(const struct dp_config *config);
 const char *dp_idle_name(enum dp_idle idle);
 
 /** The effective configuration as a file that says the same. @return bytes needed without the 0. */

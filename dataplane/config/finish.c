@@ -4,6 +4,7 @@
  */
 #include "dataplane/config/config.h"
 
+#include "consensus/base/address.h"
 #include "dataplane/config/keys.h"
 
 #include <stdio.h>
@@ -528,12 +529,34 @@ static enum qr_error check_logs(const struct dp_config *config, struct dp_config
 	return QR_OK;
 }
 
+bool dp_config_prefers_ipv6(const struct dp_config *config)
+{
+	struct qr_ip ip;
+
+	return qr_ip_read(config->family, &ip) ? !qr_ip_is_v4(ip)
+					       : strcmp(config->family, "ipv6") == 0;
+}
+
+static enum qr_error check_family(const struct dp_config *config, struct dp_config_problem *problem)
+{
+	struct qr_ip ip;
+
+	if (config->family[0] == '\0' || strcmp(config->family, "ipv4") == 0 ||
+	    strcmp(config->family, "ipv6") == 0 || qr_ip_read(config->family, &ip))
+		return QR_OK;
+	return dp_config_complain(problem,
+				  "[dataplane] family = '%s': write ipv4, ipv6, or an address",
+				  config->family);
+}
+
 enum qr_error dp_config_finish(struct dp_config *config, struct dp_config_problem *ret_problem)
 {
 	enum qr_error error;
 
 	fill(config);
 	error = check_dataplane(config, ret_problem);
+	if (error == QR_OK)
+		error = check_family(config, ret_problem);
 	if (error == QR_OK)
 		error = check_storage(config, ret_problem);
 	if (error == QR_OK)

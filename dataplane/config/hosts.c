@@ -9,6 +9,7 @@
 #include "dataplane/host/hostname.h"
 #include "dataplane/host/listener.h"
 
+#include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
 
@@ -21,16 +22,19 @@ static struct {
 	struct dp_hostname name;
 	qr_ns due_ns;
 } hosts[QR_NODE_MAX + 1];
+static _Atomic bool prefers_ipv6; /* by the latest configuration that was resolved */
 
-/** DNS shuffles its answers, so all processes choose the lowest address. IPv4 sorts first. */
+/** DNS shuffles its answers, so all processes choose the lowest address of the preferred family. */
 static struct qr_ip choose(const struct dp_hostname *name)
 {
 	struct qr_ip lowest = name->addresses[0];
 
 	for (uint32_t i = 1; i < name->count; i++) {
-		if (qr_ip_is_v4(name->addresses[i]) == qr_ip_is_v4(lowest) &&
-		    memcmp(&name->addresses[i], &lowest, sizeof(lowest)) < 0)
-			lowest = name->addresses[i];
+		struct qr_ip ip = name->addresses[i];
+
+		if (qr_ip_is_v4(ip) == qr_ip_is_v4(lowest) ? memcmp(&ip, &lowest, sizeof(ip)) < 0
+							   : qr_ip_is_v4(ip) != prefers_ipv6)
+			lowest = ip;
 	}
 	return lowest;
 }
@@ -65,6 +69,7 @@ void dp_hosts_resolve(struct dp_config *config, qr_nodes awaited)
 	const qr_ns latest_ns = dp_time_now() + PATIENCE_NS;
 	qr_ns until_ns = latest_ns;
 
+	prefers_ipv6 = dp_config_prefers_ipv6(config);
 	for (;;) {
 		qr_nodes running = 0;
 
@@ -124,4 +129,10 @@ bool dp_hosts_has_moved(const struct dp_node_config *own)
 
 	return !qr_ip_is_same(ip, own->host_ip) && !qr_ip_is_none(ip) &&
 	       qr_ip_is_loopback(ip) == qr_ip_is_loopback(own->host_ip) && dp_listener_is_local(ip);
+}
+
+struct qr_ip dp_hosts_anywhere(const struct dp_config *config, struct qr_ip own)
+{
+	return qr_ip_is_v4(own) && !dp_config_prefers_ipv6(config) ? qr_ip_of_v4(INADDR_ANY)
+								   : (struct qr_ip){{0}};
 }

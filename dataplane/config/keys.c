@@ -88,6 +88,9 @@ static const struct dp_config_key keys[] = {
 	 .max = 60000, .help = "the least milliseconds without a leader before an election"},
 	{PROCESS("dataplane", "heartbeat_ms", NUMBER, heartbeat_ms), .min = 0, .max = 20000,
 	 .help = "milliseconds between heartbeats; at most a third of election_timeout_ms"},
+	{PROCESS("dataplane", "family", TEXT, family), .fallback = "",
+	 .help = "which address of a node's host name counts if it has both: ipv4, ipv6, or the "
+		 "family of the address given here"},
 
 	{PROCESS("storage", "direct_io", SWITCH, direct_io), .fallback = "on",
 	 .help = "off: through the page cache, for file systems without O_DIRECT; durable, slower"},

@@ -1,8 +1,9 @@
-/* Reads the kernel's tables of TCP sockets, proc(5). Owns no state. */
+/* Opens TCP ports, and reads the kernel's tables of them, proc(5). Owns no state. */
 #include "dataplane/host/listener.h"
 
 #include "consensus/base/address.h"
 
+#include <errno.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -64,4 +65,24 @@ bool dp_listener_is_local(struct qr_ip ip)
 	if (probe >= 0)
 		(void)close(probe);
 	return is_bound;
+}
+
+int dp_listener_open(struct qr_ip ip, uint16_t port, int flags)
+{
+	union qr_socket_address address;
+	socklen_t size_bytes = qr_address_to_socket(ip, port, qr_ip_family(ip), &address);
+	int fd = socket(qr_ip_family(ip), SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
+	const int on = 1;
+	const int off = 0;
+	int cause;
+
+	if (fd < 0 || (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+		       (qr_ip_is_v4(ip) ||
+			setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) == 0) &&
+		       bind(fd, &address.any, size_bytes) == 0 && listen(fd, SOMAXCONN) == 0))
+		return fd;
+	cause = errno;
+	(void)close(fd);
+	errno = cause;
+	return -1;
 }

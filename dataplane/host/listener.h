@@ -1,5 +1,5 @@
 /*
- * Who listens at a TCP port of this machine. Any user can take the port of a daemon that is down,
+ * Listening at a TCP port, and who does. Any user can take the port of a daemon that is down,
  * and without TLS nothing else tells the two apart.
  */
 #ifndef DP_HOST_LISTENER_H
@@ -15,5 +15,7 @@
 bool dp_listener_is_trusted(uint16_t port, uid_t other);
 /** True if the address belongs to this machine. */
 bool dp_listener_is_local(struct qr_ip ip);
+/** Listen for TCP, at :: for both families. `flags` are socket(2)'s. Returns -1 with errno. */
+int dp_listener_open(struct qr_ip ip, uint16_t port, int flags);
 
 #endif

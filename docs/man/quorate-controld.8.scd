@@ -68,7 +68,7 @@ When the daemon serves its page, it prints:
 	because another site could have pointed that name at the daemon's address.
 
 *--behind-nat*
-	Listen at all IPv4 addresses, on the port of _control_, so that a container's published port reaches the daemon.
+	Listen at all IPv4 addresses, on the port of _control_, so that a container's published port reaches the daemon. If _control_ or _family_ is of IPv6, listen at all IPv6 addresses too.
 
 *--insecure*
 	Accept credentials from other machines without TLS. Unless the mode is _required_, any client that reaches the port may then also change everything

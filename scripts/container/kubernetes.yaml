@@ -122,6 +122,10 @@ spec:
             # The certificates must also have the names of the Service for clients.
             - {name: SERVICE, value: quorate-client.$(NAMESPACE)}
             - {name: QUORATE_TLS_NAMES, value: "quorate-client,$(SERVICE).svc,$(SERVICE).svc.cluster.local"}
+            # A pod may have addresses of both families, but Services and probes use only its primary one.
+            - name: QUORATE_DATAPLANE_FAMILY
+              valueFrom:
+                fieldRef: {fieldPath: status.podIP}
             - {name: QUORATE_CONFIG, value: /config/quorate.ini}
             - {name: QUORATE_NODE_1_HOST, value: "quorate-1.$(DOMAIN):7100"}
             - {name: QUORATE_NODE_2_HOST, value: "quorate-2.$(DOMAIN):7100"}
@@ -166,7 +170,8 @@ spec:
         - name: node
           image: *image
           imagePullPolicy: IfNotPresent
-          command: [quorated, --node=$(NODE), --alive-file=/tmp/alive]
+          # The kubelet copies an edited ConfigMap into running pods. The hook needs the file that this release has accepted.
+          command: [sh, -c, 'cat "$QUORATE_CONFIG" >/tmp/started.ini && exec quorated --node=$(NODE) --alive-file=/tmp/alive']
           # The file is absent during recovery, and then stays fresh while the cores poll, with or without a quorum.
           livenessProbe:
             exec:
@@ -182,4 +187,4 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [sh, -c, "until quorate node can-stop $NODE --force; do sleep 1; done"]
+                command: [sh, -c, "until quorate node can-stop $NODE --force --config /tmp/started.ini; do sleep 1; done"]

@@ -5,8 +5,12 @@
 
 #define TEXT_MAX 4096
 
-/** Judges 172.17.0.1 by the input and one more line. */
-static bool is_on_link(struct qr_span input, const char *line)
+#define ZEROS "00000000000000000000000000000000"
+#define OWN_ROUTE "fd000000000000000000000000000000 40 " ZEROS " 00 " ZEROS " 00000100"
+#define DEFAULT_ROUTE ZEROS " 00 " ZEROS " 00 fd000000000000000000000000000001 00000400"
+
+/** Judges the address by the input and one more line. */
+static bool judge(struct qr_ip ip, struct qr_span input, const char *line)
 {
 	static char text[2 * TEXT_MAX];
 	int added_bytes = snprintf(text + input.size_bytes, TEXT_MAX, "\n%s\n", line);
@@ -16,9 +20,23 @@ static bool is_on_link(struct qr_span input, const char *line)
 	memcpy(text, input.data, input.size_bytes);
 	routes = fmemopen(text, input.size_bytes + (size_t)added_bytes, "r");
 	QR_ASSERT(routes != NULL);
-	result = kafka_nat_is_on_link(routes, qr_ip_of_v4(0xac110001));
+	result = kafka_nat_is_on_link(routes, ip);
 	(void)fclose(routes);
 	return result;
+}
+
+static bool is_on_link(struct qr_span input, const char *line)
+{
+	return judge(qr_ip_of_v4(0xac110001), input, line);
+}
+
+static void check_ipv6(struct qr_span input)
+{
+	const struct qr_ip ip = {{0xfd, [15] = 1}};
+
+	QR_ASSERT(!judge(ip, input, DEFAULT_ROUTE));
+	QR_ASSERT(judge(ip, (struct qr_span){input.data, 0}, OWN_ROUTE));
+	QR_ASSERT(!judge(ip, input, "") || judge(ip, input, OWN_ROUTE));
 }
 
 /* NOLINTNEXTLINE(readability-identifier-naming) */
@@ -29,6 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size_bytes)
 
 	if (size_bytes == 0 || size_bytes > TEXT_MAX)
 		return 0;
+	check_ipv6(input);
 	alone = is_on_link(input, "");
 	/* A router is no neighbour, and another network changes nothing. */
 	QR_ASSERT(!is_on_link(input, "eth0\t00000000\t010011AC\t0003\t0\t0\t0\t00000000"));

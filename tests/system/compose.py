@@ -124,7 +124,7 @@ class Service(Container):
 class Engine:
   """A place is the last byte of an address. A name resolves only while its container runs."""
 
-  kind, host = Service, "quorate{}"
+  kind, host, patterns = Service, "quorate{}", ("172.17.0.{}",)
 
   def __init__(self, user, stack):
     self.user, self.stack, self.top = user, stack, user.home.parent
@@ -134,10 +134,14 @@ class Engine:
       (self.top / name).write_text(text)
       subprocess.run(["mount", "--bind", self.top / name, f"/etc/{name}"], check=True)
 
+  def addresses(self, place):
+    return [pattern.format(place) for pattern in self.patterns]
+
   def name(self, places):
     self.places.update(places)
     with open(self.top / "hosts", "r+", encoding="ascii") as file:  # never empty in between
-      file.write("".join(f"172.17.0.{place} {self.host.format(node)}\n" for node, place in self.places.items() if place).ljust(300, "\n"))
+      file.write("".join(f"{address} {self.host.format(node)}\n" for node, place in self.places.items() if place
+                         for address in self.addresses(place)).ljust(600, "\n"))
 
   def start(self, places):
     self.name(places)

@@ -59,7 +59,7 @@ def expand(text, variables):
 
 class Pod:
   def __init__(self, engine, node, place):
-    self.address, self.containers = f"172.17.0.{place}", []
+    self.address, self.containers = engine.addresses(place)[0], []
     rights, sources = POD["securityContext"], {}
     equal(rights["fsGroup"], rights["runAsGroup"], "the only group that the engine gives to a process")
     own = Path(tempfile.mkdtemp(dir=engine.top))
@@ -69,12 +69,13 @@ class Pod:
       os.chown(folder, 0, rights["fsGroup"])
       folder.chmod(0o2777 if "emptyDir" in volume else 0o2775)
       if "configMap" in volume:
+        self.config = folder
         project(folder, OBJECTS["ConfigMap", volume["configMap"]["name"]]["data"], 0o644)
       if "secret" in volume:
         self.secret = folder, volume["secret"].get("defaultMode", 0o644)
         project(folder, engine.secret, self.secret[1])
       sources[volume["name"]] = "--ro-bind" if {"configMap", "secret"} & set(volume) else "--bind", str(folder)
-    fields = {"metadata.namespace": NAMESPACE, "metadata.labels['apps.kubernetes.io/pod-index']": str(node)}
+    fields = {"metadata.namespace": NAMESPACE, "metadata.labels['apps.kubernetes.io/pod-index']": str(node), "status.podIP": self.address}
     for spec in CONTAINERS:
       variables = {}
       for one in spec["env"]:
@@ -262,6 +263,28 @@ def a_hung_node(engine):
   engine.wait_healthy()
 
 
+def an_edited_config_map(engine):
+  """A pod stops although its ConfigMap has a key that this release does not know"""
+  text = OBJECTS["ConfigMap", "quorate"]["data"]["quorate.ini"]
+  project(engine.containers[3].config, {"quorate.ini": text.replace("[dataplane]", "[dataplane]\nlater = 1")}, 0o644)
+  engine.delete(3)
+  engine.recreate(3)
+  engine.wait_healthy()
+
+
+def ipv6(engine):
+  """Pods meet, pass their probes and serve clients where IPv6 is the primary family, or the only one"""
+  compose.shell("""ip address add fd00::1/64 dev engine nodad
+                   for n in 2 3 4 5 6 7; do ip -n box$n address add fd00::$n/64 dev eth0 nodad; done""")
+  for engine.patterns in (("fd00::{}", "172.17.0.{}"), ("fd00::{}",)):
+    engine.kill(*NODES)
+    for node in NODES:
+      engine.recreate(node)
+    engine.wait_healthy()
+    check(engine.containers[1].main.shell("quorate node list").count("[fd00::") >= len(NODES), "the nodes use IPv4")
+    engine.pass_record(f"with-{len(engine.patterns)}-families")
+
+
 def a_changed_secret(engine):
   """Running nodes read a key that is added to the Secret"""
   secret = {"cluster.key": f"{engine.secret['cluster.key']}{new_key()}\n"}
@@ -274,5 +297,6 @@ def a_changed_secret(engine):
 if __name__ == "__main__":
   install()
   dev.isolate()
-  tap.run([schema, rules, first_start, clients, rolling_update, update_during_a_drain, without_a_quorum, a_hung_node, a_changed_secret],
+  tap.run([schema, rules, first_start, clients, rolling_update, update_during_a_drain, without_a_quorum, a_hung_node, an_edited_config_map, ipv6,
+           a_changed_secret],
           lambda: compose.make(Kubernetes))

@@ -7,6 +7,7 @@
 #include "consensus/base/address.h"
 #include "control/shared/base/complain.h"
 #include "control/shared/base/units.h"
+#include "dataplane/host/listener.h"
 
 #include <errno.h>
 #include <string.h>
@@ -19,21 +20,14 @@
 
 enum qr_error ctl_http_listen_tcp(struct qr_ip ip, uint16_t port, int *ret_listener)
 {
-	union qr_socket_address address;
-	socklen_t address_bytes = qr_address_to_socket(ip, port, qr_ip_family(ip), &address);
 	struct ctl_address_text name = ctl_units_address(ip, port);
-	int listener = socket(qr_ip_family(ip), SOCK_STREAM | SOCK_CLOEXEC, 0);
-	const int on = 1;
-	int cause;
+	int listener = dp_listener_open(ip, port, 0);
+	int cause = errno;
 
-	if (listener >= 0 && setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
-	    bind(listener, &address.any, address_bytes) == 0 && listen(listener, BACKLOG) == 0) {
+	if (listener >= 0) {
 		*ret_listener = listener;
 		return QR_OK;
 	}
-	cause = errno;
-	if (listener >= 0)
-		(void)close(listener);
 	if (cause == EADDRINUSE) {
 		ctl_complain("%s is taken by another process (ss -ltnp shows which): end it, or "
 			     "give this node another address (control = ADDRESS:PORT)",

@@ -15,6 +15,45 @@
 /* The columns of /proc/net/route after the interface's name. */
 enum { DESTINATION, ROUTER, MASK = 6, COLUMNS };
 
+struct route {
+	struct qr_ip destination;
+	unsigned long bits; /* of its prefix; 0 for a default route, or a heading */
+	struct qr_ip router;
+};
+
+static struct route read_ipv4_route(char *line)
+{
+	char *at = strchrnul(line, '\t');
+	uint32_t columns[COLUMNS];
+
+	for (unsigned column = 0; column < COLUMNS; column++)
+		columns[column] = ntohl((uint32_t)strtoul(at, &at, 16));
+	return (struct route){qr_ip_of_v4(columns[DESTINATION]),
+			      (unsigned long)__builtin_popcount(columns[MASK]),
+			      qr_ip_of_v4(columns[ROUTER])};
+}
+
+static struct qr_ip read_ipv6_address(const char digits[33])
+{
+	struct qr_ip ip;
+
+	for (size_t b = 0; b < sizeof(ip.bytes); b++)
+		ip.bytes[b] =
+			(uint8_t)strtoul((char[]){digits[2 * b], digits[2 * b + 1], 0}, NULL, 16);
+	return ip;
+}
+
+static struct route read_ipv6_route(char *line)
+{
+	char destination[33] = "";
+	char bits[3] = "";
+	char router[33] = "";
+
+	(void)sscanf(line, "%32s %2s %*s %*s %32s", destination, bits, router);
+	return (struct route){read_ipv6_address(destination),
+			      qr_earlier(strtoul(bits, NULL, 16), 128), read_ipv6_address(router)};
+}
+
 bool kafka_nat_is_on_link(FILE *routes, struct qr_ip ip)
 {
 	bool is_on_link = false;
@@ -22,22 +61,18 @@ bool kafka_nat_is_on_link(FILE *routes, struct qr_ip ip)
 	char line[256];
 
 	while (fgets(line, sizeof(line), routes) != NULL) {
-		char *at = strchrnul(line, '\t');
-		uint32_t route[COLUMNS];
+		struct route route = (qr_ip_is_v4(ip) ? read_ipv4_route : read_ipv6_route)(line);
 
-		for (unsigned column = 0; column < COLUMNS; column++)
-			route[column] = ntohl((uint32_t)strtoul(at, &at, 16));
-		is_router |= route[ROUTER] == qr_ip_v4(ip);
-		/* The heading and default routes have no mask. */
-		is_on_link |= route[ROUTER] == 0 && route[MASK] != 0 &&
-			      (qr_ip_v4(ip) & route[MASK]) == route[DESTINATION];
+		is_router |= qr_ip_is_same(route.router, ip);
+		is_on_link |= qr_ip_is_none(route.router) && route.bits != 0 &&
+			      qr_ip_shares_prefix(ip, route.destination, (uint8_t)route.bits);
 	}
 	return is_on_link && !is_router;
 }
 
 static bool is_neighbour(struct qr_ip ip)
 {
-	FILE *routes = qr_ip_is_v4(ip) ? fopen("/proc/net/route", "re") : NULL;
+	FILE *routes = fopen(qr_ip_is_v4(ip) ? "/proc/net/route" : "/proc/net/ipv6_route", "re");
 	bool is_on_link = routes != NULL && kafka_nat_is_on_link(routes, ip);
 
 	if (routes != NULL)

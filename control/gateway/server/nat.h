@@ -6,7 +6,7 @@
 
 #include <stdio.h>
 
-/** True if `routes`, as in /proc/net/route, have the address on a link, and not as a router. */
+/** True if `routes`, from /proc/net, have the address on a link, and not as a router. */
 bool kafka_nat_is_on_link(FILE *routes, struct qr_ip ip);
 
 /** A broker that is alive or known, as the request's client reaches it. */
