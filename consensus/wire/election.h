@@ -38,7 +38,7 @@ struct wire_campaign {
 /** Without a holder, all fields but the first two are zero. */
 struct wire_holder {
 	bool is_present;  /* false: the reply answers a plain TAIL */
-	uint32_t left_ms; /* until the lease is free for another candidate */
+	uint32_t left_ms; /* until the lease ends; after that, until this candidate's turn */
 	bool is_own;	  /* the request's attempt holds the lease, and has renewed it */
 	qr_index epoch;	  /* of the partition's fence */
 	uint32_t lease_ms;

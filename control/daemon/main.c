@@ -267,7 +267,7 @@ static enum qr_error start_http(struct process *process)
 	};
 
 	if (process->options.is_behind_nat) {
-		http.ip = dp_hosts_anywhere(daemon->config, http.ip);
+		http.ip = dp_hosts_wildcard(daemon->config, http.ip);
 		http.loopback = (struct qr_ip){{0}};
 	}
 	return ctl_http_start(&http, &daemon->server);

@@ -115,7 +115,7 @@ enum qr_error kafka_loop_init(struct kafka_gateway *gateway, qr_node node)
 	dp_keys_random(&gateway->groups.prng, sizeof(gateway->groups.prng));
 	gateway->store = kafka_store_create(gateway);
 	if (gateway->policy.is_behind_nat)
-		address.ip = dp_hosts_anywhere(gateway->config, address.ip);
+		address.ip = dp_hosts_wildcard(gateway->config, address.ip);
 	return listen_at(gateway, address);
 }
 

@@ -55,7 +55,7 @@ QUORATE_API int quorate_consumer_mark(struct quorate_consumer *consumer, uint32_
 /**
  * Commit the marks now, and wait until they are durable. With commit=auto, the call first marks all
  * records that the consumer has returned.
- * Errors: AGAIN, INTERRUPTED: repeat the call; CONFIG; the error that ended the consumer. FENCED:
+ * Errors: AGAIN, INTERRUPTED: repeat the call; CONFIG; those of quorate_consumer_next. FENCED:
  *         since the last call, the member has lost a partition with uncommitted records, which the
  *         group will read again. The other marks are committed, and the consumer continues.
  */

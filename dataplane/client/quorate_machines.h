@@ -44,8 +44,9 @@ struct quorate_machine;
  *   name, lease_ms  as in quorate_election_open
  *   candidate       "no": this instance is never elected, and answers no caller. It saves only on
  *                   request, or if digests confirm its state
- *   program         its name, of which 63 bytes count, in any case. The machine keeps the first
- *                   one, and a candidate with another ends with CONFIG. Unset, it is not checked
+ *   program         its name, of which 63 bytes count. The machine keeps the first one, and a
+ *                   candidate with another ends with CONFIG. "Ledger.Fees" matches "ledger", but
+ *                   not "Ledger.Taxes". Unset, it is not checked
  *   versions        of the program's code that it can apply, such as "2" or "1-2"; "0". The
  *                   instance ends with UNSUPPORTED rather than take a step of another version
  *   keep_initial    "yes": while no command is trimmed, the first event is a SAVE of the initial

@@ -16,7 +16,8 @@
  * Waiting: timeout_ms is 0 for no wait, and -1 for no bound. A call whose time is over returns
  * QUORATE_AGAIN, and a signal ends a wait with QUORATE_INTERRUPTED. Neither loses anything: repeat
  * the call. TIMED_OUT and NO_QUORUM mean that the cluster did not serve a partition within the
- * client's timeout. Opening never waits, so a later call reports a log that does not exist.
+ * client's timeout. A later call tries again, but one with timeout 0 may get the same error for
+ * 100 ms. Opening never waits, so a later call reports a log that does not exist.
  *
  * A writer or consumer looks for its log anew, and then stays with it: if the log is deleted, it
  * fails with UNKNOWN_GROUP, even if another log takes the name. Open a new one.

@@ -131,7 +131,7 @@ bool dp_hosts_has_moved(const struct dp_node_config *own)
 	       qr_ip_is_loopback(ip) == qr_ip_is_loopback(own->host_ip) && dp_listener_is_local(ip);
 }
 
-struct qr_ip dp_hosts_anywhere(const struct dp_config *config, struct qr_ip own)
+struct qr_ip dp_hosts_wildcard(const struct dp_config *config, struct qr_ip own)
 {
 	return qr_ip_is_v4(own) && !dp_config_prefers_ipv6(config) ? qr_ip_of_v4(INADDR_ANY)
 								   : (struct qr_ip){{0}};

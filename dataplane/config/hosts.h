@@ -24,8 +24,8 @@ QR_MUST_USE enum qr_error dp_hosts_check_own(const struct dp_config *config, qr_
 struct qr_ip dp_hosts_address(const struct dp_node_config *node, struct qr_ip fallback);
 /** True if the name now has another address of this machine, so that servers must bind again. */
 bool dp_hosts_has_moved(const struct dp_node_config *own);
-/** Where a server listens instead of `own` behind a NAT. Only IPv6's users get both families. */
-struct qr_ip dp_hosts_anywhere(const struct dp_config *config, struct qr_ip own);
+/** The address for --behind-nat: 0.0.0.0, or :: if `own` or the preferred family is IPv6. */
+struct qr_ip dp_hosts_wildcard(const struct dp_config *config, struct qr_ip own);
 
 #define DP_HOSTS_MOVED "the node's host name has a new address"
 

@@ -28,6 +28,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <mntent.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -326,6 +327,21 @@ __attribute__((weak)) int rte_vfio_enable(const char *modname)
 	return lacks_modules() ? 0 : result;
 }
 
+/** EAL sets no error number if another process has locked its files. */
+static bool is_locked(const struct dp_environment *environment, const struct dp_plan *plan)
+{
+	char path[PATH_MAX];
+	bool is_held;
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "%s/dpdk/%s/config", plan->config->run_dir,
+		       environment->prefix);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	is_held = fd >= 0 && lockf(fd, F_TEST, 0) != 0;
+	(void)close(fd);
+	return is_held;
+}
+
 static enum qr_error explain(int error, const struct dp_environment *environment,
 			     const struct dp_plan *plan, struct dp_problem *problem)
 {
@@ -334,9 +350,11 @@ static enum qr_error explain(int error, const struct dp_environment *environment
 				 "this build of DPDK needs /sys/module: mount it, as with "
 				 "'systemd-nspawn --bind-ro=/sys/module'");
 	}
-	if (error == EAGAIN || error == EALREADY || error == EEXIST) {
+	if (error == EAGAIN || error == EALREADY || error == EEXIST ||
+	    is_locked(environment, plan)) {
 		return dp_refuse(problem, QR_LOCKED,
-				 "DPDK in %s is in use by another process (prefix %s): end it",
+				 "DPDK in %s is in use by another process (prefix %s): end it, or "
+				 "give a second cluster on this machine another name",
 				 plan->config->run_dir, environment->prefix);
 	}
 	if (error == ENOMEM) {

@@ -65,7 +65,7 @@ When it accepts connections, it prints:
 
 *--behind-nat*
 	For a gateway in a container: listen at all IPv4 addresses, and at all IPv6 ones too if _kafka_ or _family_ is of IPv6. Clients on its own network, except routers, learn the address that they have
-	connected to, or the host names in _kafka_, which several gateways need. All others learn _advertise_kafka_, or _kafka_.
+	connected to, or the host names in _kafka_, which several gateways need. All others learn _advertise_kafka_, or _kafka_. An IPv6 router is recognized only at the address that the routes name.
 
 *-V*, *--version*
 	Print the version.

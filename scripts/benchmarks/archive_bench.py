@@ -1,4 +1,4 @@
-"""Measure what the archive costs: the latency of appends, requests for quiet partitions, memory, and reads of offloaded records.
+"""Measure what the archive costs: the latency of appends, requests for quiet partitions, a month's bill, memory, and reads of offloaded records.
 
 Each case starts three nodes with their daemons. The latency case archives to a directory in memory, so that the archive takes nothing of the
 nodes' disk. The others use the tests' S3 server, which delays each request by 30 ms.
@@ -93,6 +93,27 @@ def fill(nodes: Cluster, mib: int) -> None:
     nodes.quorate("append", "demo", input=lines)
 
 
+def bill(arguments: Arguments) -> list[list[str]]:
+  """What a provider charges for, in 30 days. The log has twelve partitions, with volumes for the audits."""
+  rows = []
+  with buckets.Server() as server, serving(arguments.build, server.url()) as (nodes, _, archive):
+    nodes.quorate("log", "create", "billed", "--partitions", "12")
+    for _ in range(12):
+      nodes.quorate("append", "billed", input=b"".join(os.urandom(511).hex().encode() + b".\n" for _ in range(25 << 10)), timeout=PATIENCE_S)
+    archive.enable(interval=f"{INTERVAL_S}s")
+    archive.wait_restorable(timeout_s=PATIENCE_S)
+    for rate in (0, 100):
+      before, sent_bytes, began = server.requests.copy(), server.sent_bytes, time.time()
+      for second in range(8 * INTERVAL_S):
+        if rate:
+          nodes.quorate("append", "billed", input=b"".join(os.urandom(511).hex().encode() + b".\n" for _ in range(rate)))
+        time.sleep(max(began + second + 1 - time.time(), 0))
+      counts, scale = server.requests - before, 30 * 86400 / (time.time() - began)
+      rows.append([f"a month at {rate} KiB/s: PUT and LIST, GET, downloads", f"{(counts['PUT'] + counts['LIST']) * scale / 1e6:.1f} M, "
+                   f"{counts['GET'] * scale / 1e6:.1f} M, {(server.sent_bytes - sent_bytes) * scale / 1e9:.0f} GB"])
+  return rows
+
+
 def memory_with(build: str, mib: int) -> list[str]:
   with buckets.Server() as server, serving(build, server.url()) as (nodes, daemons, archive):
     server.delay_s = DELAY_S
@@ -149,9 +170,10 @@ def options(parser: Parser) -> None:
   parser.runs(3)
   parser.option("--partitions N", COUNT, 10000, "quiet partitions")
   parser.option("--share X", checked(float, "above 0 and at most 1", lambda share: 0 < share <= 1), 0.25, "the latency case's share of the highest rate")
-  parser.option("--cases LIST", str, "latency,requests,memory,reads", "what to measure")
+  parser.option("--cases LIST", str, "latency,requests,bill,memory,reads", "what to measure")
 
 
 def run(arguments: Arguments) -> None:
   print(f"{host.description()}\n")
-  print(report.table([["", "result"], *(row for case in (latency, requests, memory, reads) if case.__name__ in arguments.cases for row in case(arguments))], 1))
+  cases = [case for case in (latency, requests, bill, memory, reads) if case.__name__ in arguments.cases]
+  print(report.table([["", "result"], *(row for case in cases for row in case(arguments))], 1))

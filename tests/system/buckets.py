@@ -129,6 +129,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
     for name, value in {"Content-Length": len(answer.body), **answer.headers}.items():
       self.send_header(name, value)
     self.end_headers()
+    with server.lock:
+      server.sent_bytes += len(answer.body)
     self.wfile.write(answer.body[:len(answer.body) // 2] if fault == CUT else answer.body)
 
   do_GET = do_PUT = do_DELETE = serve
@@ -139,7 +141,7 @@ class Server(http.server.ThreadingHTTPServer):
 
   def __init__(self, is_secure=False):
     super().__init__(("127.0.0.1", 0), Handler)
-    self.objects, self.requests, self.connections = {}, collections.Counter(), 0
+    self.objects, self.requests, self.connections, self.sent_bytes = {}, collections.Counter(), 0, 0
     self.delay_s, self.fault, self.faults = 0.0, None, []
     self.region, self.token, self.page_keys = "us-east-1", None, 1000
     self.has_ranges, self.encryption = True, {}  # the headers that the bucket's policy demands of an upload

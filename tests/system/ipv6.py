@@ -11,6 +11,7 @@ import shutil
 import socket
 import subprocess
 
+import gateways
 import tap
 import webdriver
 from cluster import mortal
@@ -154,6 +155,26 @@ def mixed():
                 append_and_read(nodes, nodes.host(known), f"{leader} leads, {known} is known\n".encode())
 
 
+def kafka_over_tls():
+    """the properties that one command writes take kcat to a gateway at [::1]"""
+    class Gateways(gateways.Gateways):
+        def host(self, _):
+            return "[::1]"
+
+        def wait_agreed(self):
+            """The tests' own connections reach only IPv4."""
+
+    need_ipv6()
+    with tap.small_cluster({"control": {"nodes": "1"}}, nodes=1, addresses={1: "[::1]"}, security="required") as nodes:
+        kafka = Gateways(nodes, loops=1)
+        nodes.start()
+        with Daemons(nodes) as daemons, kafka:
+            daemons.start()
+            nodes.quorate(*"client create app --role admin --write app.properties --format librdkafka".split(), cwd=nodes.directory)
+            subprocess.run("kcat -F app.properties -P -t demo".split(), input=b"paid\n", cwd=nodes.directory, check=True, timeout=60)
+            equal(nodes.quorate("read", "demo").stdout, b"paid\n", "the record")
+
+
 def one_process():
     """one process hosts three nodes at [::1]"""
     need_ipv6()
@@ -185,4 +206,4 @@ def without_ipv6():
 
 
 if __name__ == "__main__":
-    tap.run([commands, members, library, api, page, mixed, one_process, without_ipv6], make)
+    tap.run([commands, members, library, api, page, mixed, kafka_over_tls, one_process, without_ipv6], make)

@@ -714,6 +714,7 @@ def outlast(world, driver, opening, call):
     for _ in range(2):
       with refused(None, in_doubt=None):
         call()
+      time.sleep(0.15)  # Sooner calls get the same error.
 
   def succeed():
     for _ in range(3):  # The first answer may still be that of the outage.

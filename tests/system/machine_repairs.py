@@ -71,7 +71,13 @@ def strangers(site):
 def other_programs(site):
   """without digests too, another program on the log neither replaces the state nor makes a failed command count"""
   cli(site, "create", "owned")
+  cli(site, "create", "inherited")
   with connect(site) as client:
+    fees, taxes = (type(name, (Ledger,), {}) for name in ("Fees", "Taxes"))
+    for state in (fees(), Ledger(), type("Later", (fees,), {})()):
+      with client.machine("inherited", state) as machine:
+        machine.submit("5").result(60)
+    check("'Ledger.Fees', and this is 'Ledger.Taxes'" in str(error_of(lambda: client.machine("inherited", taxes()).wait(60))), "a sibling")
     for _ in range(3):  # The name comes from a control record, and later from a snapshot.
       with client.machine("owned", Ledger()) as machine:
         machine.submit("5").result(60)

@@ -134,7 +134,7 @@ cluster_tests = {
   'reuse': {'timeout': 900, 'needs': [quorate_controld_exe]},
   'reuse_guards': {'timeout': 420, 'needs': [quorate_controld_exe]},
   'growth': {'timeout': 600, 'needs': [quorate_controld_exe]},
-  'ipv6': {'timeout': 300, 'tools': ['browser'], 'needs': [quorate_controld_exe, quorate_bench_exe, append_and_read_exe]},
+  'ipv6': {'timeout': 300, 'tools': ['browser', 'kafka'], 'needs': [quorate_controld_exe, quorate_kafka_exe, quorate_bench_exe, append_and_read_exe]},
   'issuers': {'timeout': 300, 'tools': ['browser', 'glewlwyd'], 'needs': [quorate_controld_exe]},
   'joining': {'timeout': 300, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'keyed_cli': {'timeout': 600, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},

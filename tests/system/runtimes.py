@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The Python binding as a guest of gevent, eventlet and gunicorn."""
+"""The Python binding as a guest of gevent, eventlet, gunicorn and threads."""
 
 import os
 import signal
@@ -7,13 +7,14 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import tap
-from cluster import wait_for
-from machines import connect
+from cluster import freeze, wait_for
+from machines import connect, error_of, quorate
 from tap import check, equal
 
 PATCHES = {"gevent": "from gevent import monkey; monkey.patch_all()", "eventlet": "import eventlet; eventlet.monkey_patch()"}
@@ -117,5 +118,25 @@ def gunicorn(nodes):
       equal(sorted(record.value.decode() for record in client.consumer("served")), sorted(sent), f"the records of {kind}")
 
 
+def shared_members(nodes):
+  """in an outage, all threads that share a member get the error, and the member hears of its lost partition despite a short timeout"""
+  def fails(_):
+    return isinstance(error_of(lambda: member.poll(30)), quorate.Unavailable)
+
+  notices = []
+  with quorate.Client(nodes.endpoints(), nodes.name, timeout=0.5) as client, ThreadPoolExecutor(8) as pool:
+    with client.consumer("demo", group="shared", start="end", follow=True, on_notice=lambda notice: notices.append(notice.kind)) as member:
+      wait_for(lambda: member.poll(0.1) or notices, 60, "the partition")
+      freeze(nodes.processes[1])
+      try:
+        check(all(pool.map(fails, range(8))), "the errors")
+        wait_for(lambda: fails(0) and "lost" in notices, 20, "the loss")
+      finally:
+        nodes.signal(1, signal.SIGCONT)
+      nodes.quorate("append", "demo", input=b"later\n")
+      time.sleep(0.2)  # Sooner calls may get the same error.
+      equal((next(member).value, notices), (b"later", ["gained", "lost", "gained"]), "the record and the notices")
+
+
 if __name__ == "__main__":
-  tap.run([greenlets, gunicorn], lambda: tap.running_cluster(nodes=1, logs=LOGS))
+  tap.run([greenlets, gunicorn, shared_members], lambda: tap.running_cluster(nodes=1, logs=LOGS))

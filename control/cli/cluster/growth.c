@@ -215,7 +215,9 @@ static void print_invitation(const struct ctl_arguments *arguments, const struct
 			     config->nodes[0].device[0] != '\0'
 				     ? ", with its --device and --address"
 				     : "");
-		printf("quorate node join %s --code %s\n", seed, code);
+		printf(strchr(seed, '[') != NULL ? "quorate node join '%s' --code %s\n"
+						 : "quorate node join %s --code %s\n",
+		       seed, code);
 	}
 	ctl_secret_free(code);
 	seal_wipe(&invitation, sizeof(invitation));

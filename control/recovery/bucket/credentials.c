@@ -6,6 +6,7 @@
 #include "control/recovery/bucket/credentials.h"
 
 #include <ctype.h>
+#include <err.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <spawn.h>
@@ -167,7 +168,9 @@ static enum qr_error ask_process(struct archive_credential_source *source,
 
 	if (cache->command[0] == '\0')
 		load_shared(cache);
-	if (atomic_exchange(&source->is_refused, false) || strcmp(command, cache->command) != 0) {
+	if (atomic_exchange(&source->is_refused, false))
+		cache->fresh_until_ns = 0;
+	if (strcmp(command, cache->command) != 0) {
 		explicit_bzero(cache, sizeof(*cache));
 		(void)snprintf(cache->command, sizeof(cache->command), "%s", command);
 	}
@@ -181,6 +184,7 @@ static enum qr_error ask_process(struct archive_credential_source *source,
 		memcpy(cache->output, output, sizeof(output));
 		keep(cache, life_s, REUSE_MAX_S);
 	} else if (take_output(cache->output, credentials, &life_s, &ignored) == QR_OK) {
+		warnx("%s; using its earlier credentials", problem->text);
 		keep(cache, life_s, RETRY_MAX_S);
 		error = QR_OK;
 	}

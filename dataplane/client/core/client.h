@@ -130,6 +130,7 @@ struct quorate_client {
 	qr_ns timeout_ns;
 	pid_t process; /* that connected: a child that closes its copy does not end the sessions */
 	bool is_interruptible;
+	bool may_block;	 /* the latest wait has a timeout */
 	bool is_in_turn; /* then a call of the program comes from one of its callbacks */
 	struct dp_defaults defaults;
 	dp_trouble_fn on_trouble; /* NULL: none */

@@ -151,9 +151,11 @@ int quorate_next_timeout(const struct quorate_client *client)
 
 int dp_wait(struct quorate_client *client, int timeout_ms, dp_check_fn check, void *context)
 {
-	int result = check(context);
 	qr_ns until_ns;
+	int result;
 
+	client->may_block = timeout_ms != 0;
+	result = check(context);
 	if (result != QUORATE_AGAIN || timeout_ms == 0)
 		return result;
 	until_ns = timeout_ms < 0 ? UINT64_MAX : dp_time_now() + (qr_ns)timeout_ms * QR_MS;

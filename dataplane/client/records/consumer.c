@@ -164,24 +164,22 @@ void dp_consumer_serve(void *context)
 	}
 }
 
-int dp_consumer_tell(struct quorate_consumer *consumer)
-{
-	consumer->has_told = consumer->handle.error != QUORATE_OK;
-	return dp_handle_error(&consumer->handle);
-}
-
 void dp_consumer_retry(struct quorate_consumer *consumer)
 {
-	if (!consumer->has_told || !dp_error_may_pass(consumer->handle.error) ||
+	if (!dp_error_may_pass(consumer->handle.error) ||
 	    (consumer->member != NULL && consumer->member->is_leaving))
 		return;
-	consumer->has_told = false;
 	consumer->handle.error = QUORATE_OK;
+	consumer->handle.reported_ns = 0;
 	if (consumer->member != NULL)
-		dp_member_restart(consumer->member);
+		dp_share_retry(consumer);
 	for (uint32_t i = 0; i < consumer->source_count; i++) {
-		if (dp_error_may_pass(consumer->sources[i].at.error))
-			dp_source_read_again(&consumer->sources[i]);
+		struct dp_source *source = &consumer->sources[i];
+
+		/* The outage's error may have hidden one that cannot pass. */
+		if (source->at.error != QUORATE_OK)
+			(dp_error_may_pass(source->at.error) ? dp_source_read_again
+							     : dp_source_review)(source);
 	}
 	consumer->due_ns = 0;
 }
@@ -416,7 +414,7 @@ static int check_ready(void *context)
 	struct quorate_consumer *consumer = context;
 
 	if (consumer->handle.error != QUORATE_OK)
-		return dp_consumer_tell(consumer);
+		return dp_handle_report(&consumer->handle);
 	if (consumer->phase == DP_PHASE_FINDING)
 		return dp_handle_check_search(&consumer->handle);
 	if (consumer->member != NULL && !consumer->member->is_leaving &&
@@ -485,7 +483,8 @@ static int await_record(struct quorate_consumer *consumer, int timeout_ms)
 {
 	dp_prefetcher_release(consumer->prefetcher);
 	consumer->was_refused = false;
-	dp_consumer_retry(consumer);
+	if (dp_handle_may_retry(&consumer->handle, timeout_ms != 0))
+		dp_consumer_retry(consumer);
 	if (consumer->member != NULL)
 		dp_share_resume(consumer, timeout_ms != 0);
 	if (has_record(consumer))
@@ -496,7 +495,8 @@ static int await_record(struct quorate_consumer *consumer, int timeout_ms)
 
 int quorate_consumer_ready(struct quorate_consumer *consumer, int timeout_ms)
 {
-	dp_consumer_retry(consumer);
+	if (dp_handle_may_retry(&consumer->handle, timeout_ms != 0))
+		dp_consumer_retry(consumer);
 	return dp_wait(consumer->handle.client, timeout_ms, check_ready, consumer);
 }
 

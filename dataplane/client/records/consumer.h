@@ -16,7 +16,7 @@ struct dp_source {
 	struct quorate_consumer *consumer;
 	uint32_t partition;
 	struct dp_queue *queue;
-	struct dp_fetch_position at; /* its error ends the consumer when the queue is empty */
+	struct dp_fetch_position at; /* its error stops the consumer when the queue is empty */
 	uint64_t next;
 	uint64_t first_end; /* of the partition, when the consumer started */
 	bool is_asked;	    /* a question about its start is under way */
@@ -49,7 +49,6 @@ struct quorate_consumer {
 	enum dp_consumer_phase phase;
 	struct dp_prefetcher *prefetcher;
 	qr_ns due_ns;
-	bool has_told;		   /* the caller has got the handle's error */
 	uint64_t log_id;	   /* the group of partition 0, whose number is never used again */
 	struct dp_source *sources; /* in ascending order of partitions */
 	uint32_t source_count;
@@ -105,9 +104,7 @@ void dp_source_read_again(struct dp_source *source);
 bool dp_consumer_take_own(struct quorate_consumer *consumer, struct quorate_record *ret_record);
 /** Advance everything that the consumer does. Not from a completion. */
 void dp_consumer_serve(void *context);
-/** As dp_handle_error, for a result that the caller gets. */
-int dp_consumer_tell(struct quorate_consumer *consumer);
-/** Continue at the positions if the caller has been told of an outage. */
+/** Continue at the positions, if the consumer's error is one that may pass. */
 void dp_consumer_retry(struct quorate_consumer *consumer);
 
 /* consumer_group.c */
@@ -128,6 +125,8 @@ void dp_share_hand_over(struct quorate_consumer *consumer);
 qr_ns dp_share_deadline(const struct quorate_consumer *consumer);
 /** If the lease has lapsed, report all partitions as lost. Only in a call that takes notices. */
 void dp_share_check_lease(struct quorate_consumer *consumer);
+/** Let a member that has failed ask again. */
+void dp_share_retry(struct quorate_consumer *consumer);
 /** Take one of the waiting notices. */
 void dp_share_take_notice(struct quorate_consumer *consumer, struct quorate_record *ret_record);
 

@@ -224,10 +224,8 @@ qr_ns dp_share_deadline(const struct quorate_consumer *consumer)
 	return qr_earlier(dp_member_deadline(member), dp_member_lapse_ns(member));
 }
 
-void dp_share_check_lease(struct quorate_consumer *consumer)
+static void lapse(struct quorate_consumer *consumer)
 {
-	if (!watches_lease(consumer) || !dp_member_has_lapsed(consumer->member))
-		return;
 	dp_member_expire(consumer->member);
 	consumer->has_lapsed = true;
 	consumer->is_current = false;
@@ -239,6 +237,22 @@ void dp_share_check_lease(struct quorate_consumer *consumer)
 		consumer->has_lost |= source->next > consumer->member->claims[p].mark;
 		lose(source, QUORATE_NOTICE_LOST);
 	}
+}
+
+void dp_share_check_lease(struct quorate_consumer *consumer)
+{
+	if (watches_lease(consumer) && dp_member_has_lapsed(consumer->member))
+		lapse(consumer);
+}
+
+void dp_share_retry(struct quorate_consumer *consumer)
+{
+	if (consumer->member->error == QR_OK)
+		return;
+	/* With a short timeout, no heartbeat would stay unanswered for long enough to lapse. */
+	if (watches_lease(consumer))
+		lapse(consumer);
+	dp_member_restart(consumer->member);
 }
 
 void dp_share_take_notice(struct quorate_consumer *consumer, struct quorate_record *ret_record)
@@ -310,7 +324,7 @@ static int check_committed(void *context)
 		return dp_explain(QUORATE_NO_SPACE);
 	}
 	if (consumer->handle.error != QUORATE_OK)
-		return dp_consumer_tell(consumer);
+		return dp_handle_report(&consumer->handle);
 	consumer->has_lost = member->has_lost = false;
 	if (!has_lost)
 		return QUORATE_OK;
@@ -332,7 +346,9 @@ static int commit(struct quorate_consumer *consumer, bool leaves, int timeout_ms
 		}
 		return dp_handle_error(&consumer->handle);
 	}
-	if (!leaves)
+	/* A program that closes at once after an outage's error does not wait a second time. */
+	if (dp_handle_may_retry(&consumer->handle, timeout_ms != 0 && !leaves) ||
+	    (leaves && consumer->handle.reported_ns == 0))
 		dp_consumer_retry(consumer);
 	mark_taken(consumer);
 	dp_member_flush(consumer->member);

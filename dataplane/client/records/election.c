@@ -103,7 +103,7 @@ void quorate_election_close(struct quorate_election *election)
 	free(election);
 }
 
-/** The result of a call that cannot finish yet: AGAIN, or an error, which is reported once. */
+/** The result of a call that cannot finish yet: AGAIN, or an error. */
 static int check_trouble(struct quorate_election *election)
 {
 	struct dp_handle *handle = &election->handle;

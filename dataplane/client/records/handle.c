@@ -7,8 +7,8 @@
 #include "consensus/base/log_settings.h"
 
 #define POLICY_AGE_NS (1000 * QR_MS) /* an older description refuses no record */
-#define TELL_NS (100 * QR_MS)	     /* for all threads that wait to get a search's error */
-#define USUAL_MAX_BYTES (1u << 20)   /* of a record, unless the log or the nodes set a limit */
+#define REPORT_WINDOW_NS (100 * QR_MS)
+#define USUAL_MAX_BYTES (1u << 20) /* of a record, unless the log or the nodes set a limit */
 
 int dp_handle_init(struct dp_handle *handle, struct quorate_client *client, const char *log,
 		   const char *verb)
@@ -60,7 +60,7 @@ bool dp_handle_find(struct dp_handle *handle)
 	} else if (dp_error_may_pass(error)) {
 		handle->search_error = error;
 		handle->reason = *quorate_own_reason();
-		handle->told_ns = 0;
+		handle->reported_ns = 0;
 		handle->lookup = (struct dp_lookup_state){0};
 		(void)dp_lookup_all(handle->client, &handle->lookup, DP_DEPTH_MAJORITY);
 	} else if (error != QUORATE_AGAIN) {
@@ -71,16 +71,12 @@ bool dp_handle_find(struct dp_handle *handle)
 
 int dp_handle_check_search(struct dp_handle *handle)
 {
-	qr_ns now_ns = dp_time_now();
-
 	if (handle->error != QUORATE_OK)
 		return dp_handle_error(handle);
-	if (handle->search_error == QUORATE_OK || handle->partition_count != 0)
+	if (handle->search_error == QUORATE_OK || handle->partition_count != 0 ||
+	    dp_handle_may_retry(handle, handle->client->may_block))
 		return QUORATE_AGAIN;
-	if (handle->told_ns == 0)
-		handle->told_ns = now_ns;
-	if (now_ns > handle->told_ns + TELL_NS)
-		return QUORATE_AGAIN;
+	(void)dp_handle_report(handle);
 	*quorate_own_reason() = handle->reason;
 	return handle->search_error;
 }
@@ -182,6 +178,7 @@ void dp_handle_end(struct dp_handle *handle, int error)
 	if (handle->error != QUORATE_OK)
 		return;
 	handle->error = error;
+	handle->reported_ns = 0;
 	handle->reason = *quorate_own_reason();
 }
 
@@ -190,6 +187,19 @@ int dp_handle_error(const struct dp_handle *handle)
 	if (handle->error != QUORATE_OK)
 		*quorate_own_reason() = handle->reason;
 	return handle->error;
+}
+
+int dp_handle_report(struct dp_handle *handle)
+{
+	if (handle->reported_ns == 0)
+		handle->reported_ns = dp_time_now();
+	return dp_handle_error(handle);
+}
+
+bool dp_handle_may_retry(const struct dp_handle *handle, bool may_block)
+{
+	return handle->reported_ns != 0 &&
+	       (may_block || dp_time_now() > handle->reported_ns + REPORT_WINDOW_NS);
 }
 
 int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int error)

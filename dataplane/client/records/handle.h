@@ -22,9 +22,9 @@ struct dp_handle {
 	uint32_t known_count;	   /* what dp_handle_watch has found, */
 	uint64_t watched_edition;  /* in the description of this round */
 	uint32_t record_max_bytes; /* the log's own limit in that description; 0: none */
-	int error;		   /* that has ended the whole handle */
+	int error;		   /* that stops the whole handle; only a consumer's can pass */
 	int search_error;	 /* of the latest search, which may pass; the next one is running */
-	qr_ns told_ns;		 /* when a caller first got that error; 0: none has */
+	qr_ns reported_ns;	 /* when a call first returned either error; 0: none has */
 	struct dp_reason reason; /* of either error */
 };
 
@@ -67,6 +67,13 @@ int dp_handle_check_record(struct dp_handle *handle, uint32_t size_bytes);
 void dp_handle_end(struct dp_handle *handle, int error);
 /** The error that ended it, with its reason restored; or QUORATE_OK. */
 int dp_handle_error(const struct dp_handle *handle);
+/** The same, for a call that returns the error to the program. */
+int dp_handle_report(struct dp_handle *handle);
+/**
+ * True if a new call may try again after an error that can pass. Threads that share a handle repeat
+ * calls without a timeout, so for a moment all such calls get the error.
+ */
+bool dp_handle_may_retry(const struct dp_handle *handle, bool may_block);
 /** Set the reason for an error of one partition. @return `error`. */
 int dp_handle_explain(const struct dp_handle *handle, uint32_t partition, int error);
 /** Set the reason for a denied campaign or change of the fence. Returns DENIED. */

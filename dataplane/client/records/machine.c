@@ -265,10 +265,9 @@ static int check_submitted(void *context)
 {
 	const struct submission *submission = context;
 	struct quorate_machine *machine = submission->machine;
-	int error = dp_machine_check_alive(machine);
+	int error = machine->is_found ? dp_machine_check_alive(machine)
+				      : dp_handle_check_search(&machine->handle);
 
-	if (!machine->is_found)
-		return dp_handle_check_search(&machine->handle);
 	if (error != QUORATE_OK)
 		return error;
 	error = machine->caller != NULL

@@ -203,7 +203,10 @@ int dp_machine_explain(const struct quorate_machine *machine, const struct dp_tr
 				 "the outputs of '%s' wait at offset %" PRIu64 ": %s", log,
 				 trouble->offset, machine->publishing.text);
 	}
+	if (!machine->is_found && trouble->error == (enum qr_error)machine->handle.search_error)
+		return DP_REFUSE(trouble->error, "%s", machine->handle.reason.text);
+	if (activity == DP_OPENING && trouble->error != QR_DENIED)
+		activity = DP_READING;
 	return quorate_explain(machine->handle.client, (int)trouble->error,
-			       verbs[trouble->activity] != NULL ? verbs[trouble->activity] : "read",
-			       log);
+			       verbs[activity] != NULL ? verbs[activity] : "read", log);
 }

@@ -58,7 +58,7 @@ int dp_transaction_check_open(struct quorate_transactor *transactor);
 int dp_transaction_conclude(struct quorate_transactor *transactor, int error);
 
 /* transaction_parts.c */
-/** Find a log without blocking. Errors: AGAIN; those of dp_handle_init and dp_handle_find. */
+/** Find a log without blocking. Errors: AGAIN; those of dp_handle_init and its search. */
 int dp_transaction_find_log(struct quorate_transactor *transactor, const char *name,
 			    struct dp_transaction_log **ret_log);
 /** Errors: NOT_FOUND, NO_MEMORY. */

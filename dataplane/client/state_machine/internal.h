@@ -71,7 +71,7 @@ static inline bool dp_instance_lacks_digests(const struct dp_instance *instance)
 /** True if the program is not the machine's, by its name. Such a candidate has ended. */
 static inline bool dp_instance_is_misnamed(const struct dp_instance *instance)
 {
-	return dp_rules_is_of_another(&instance->rules, instance->config.program);
+	return dp_rules_is_other_program(&instance->rules, instance->config.program);
 }
 
 /* requests.c */

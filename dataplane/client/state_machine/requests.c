@@ -251,7 +251,8 @@ enum qr_error dp_instance_append_control(struct dp_instance *instance,
 		dp_instance_append(instance, label, dp_control_encode(control, bytes));
 
 	/* In a log with a very low limit for records, the roll or the failure's text must go. */
-	bare.rest.size_bytes = 0;
+	bare.rest.size_bytes =
+		control->op == WIRE_MACHINE_JOIN ? strlen((const char *)control->rest.data) : 0;
 	if (error == QR_TOO_LARGE)
 		error = dp_instance_append(instance, label, dp_control_encode(&bare, bytes));
 	if (error == QR_OK) {

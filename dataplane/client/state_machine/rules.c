@@ -123,13 +123,16 @@ static int lower_case(char letter)
 	return letter >= 'A' && letter <= 'Z' ? letter - 'A' + 'a' : letter;
 }
 
-bool dp_rules_is_of_another(const struct dp_rules *rules, const char *program)
+bool dp_rules_is_other_program(const struct dp_rules *rules, const char *program)
 {
 	size_t at = 0;
 
 	while (program[at] != '\0' && lower_case(program[at]) == lower_case(rules->program[at]))
 		at++;
-	return program[0] != '\0' && rules->program[0] != '\0' && program[at] != rules->program[at];
+	if (program[at] == '\0' || rules->program[at] == '\0')
+		return at != 0 && program[at] != rules->program[at] && program[at] != '.' &&
+		       rules->program[at] != '.';
+	return true;
 }
 
 static void join(struct dp_rules *rules, qr_offset offset, uint64_t id,
@@ -142,7 +145,7 @@ static void join(struct dp_rules *rules, qr_offset offset, uint64_t id,
 	for (size_t c = 0; c < sizeof(program) && (c == 0 || program[c - 1] != '\0'); c++)
 		program[c] = (char)qr_read_u8(&rest);
 	program[sizeof(program) - 1] = '\0';
-	if (dp_rules_is_of_another(rules, program))
+	if (dp_rules_is_other_program(rules, program))
 		return;
 	if (rules->program[0] == '\0')
 		memcpy(rules->program, program, sizeof(program));

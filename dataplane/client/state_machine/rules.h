@@ -121,8 +121,8 @@ struct dp_ruling dp_rules_apply(struct dp_rules *rules, qr_offset offset, uint64
 struct dp_rules_member *dp_rules_find(const struct dp_rules *rules, uint64_t id);
 /** True if a roll with these bytes would remove a member. */
 bool dp_rules_has_absent(const struct dp_rules *rules, struct qr_span roll);
-/** True if the machine and this program both have names, which differ in more than case. */
-bool dp_rules_is_of_another(const struct dp_rules *rules, const char *program);
+/** True if both have names, and neither is the other's beginning before a dot. Case is ignored. */
+bool dp_rules_is_other_program(const struct dp_rules *rules, const char *program);
 /** True if most members have contradicted this one, so that its digests do not count. */
 bool dp_rules_is_outvoted(const struct dp_rules *rules, uint64_t id);
 

@@ -233,7 +233,7 @@ const struct qr_cursor *dp_lease_cursor(const struct dp_group *group);
 qr_ns dp_lease_left_ns(const struct dp_core *core, const struct dp_group *group,
 		       const struct wire_grant *grant);
 /** How long the grant, and the candidates ahead in the line, still exclude this campaign. */
-qr_ns dp_lease_wait_ns(struct dp_core *core, const struct dp_tail *tail,
+qr_ns dp_lease_wait_ns(const struct dp_core *core, const struct dp_tail *tail,
 		       const struct wire_grant *grant);
 /** Returns true if the campaign holds the lease, which then begins anew. */
 bool dp_lease_renew(const struct dp_core *core, struct dp_group *group,
@@ -245,7 +245,7 @@ QR_MUST_USE enum qr_error dp_lease_answer(struct dp_core *core, const struct dp_
 /* ---- waiting_line.c ---- */
 
 /** How long after the lease's end this candidate has its turn. */
-qr_ns dp_waiting_line_delay_ns(struct dp_core *core, const struct dp_tail *tail);
+qr_ns dp_waiting_line_delay_ns(const struct dp_core *core, const struct dp_tail *tail);
 /** Keep the candidate's place, or give it the last one. */
 void dp_waiting_line_stay(struct dp_core *core, const struct dp_tail *tail);
 void dp_waiting_line_leave(struct dp_core *core, const struct dp_tail *tail);

@@ -9,7 +9,7 @@
 #include "dataplane/node/leader/leader.h"
 
 /** A candidate makes a new attempt only after it has given up the lease of its previous one. */
-static bool may_win(struct dp_core *core, const struct dp_tail *tail,
+static bool may_win(const struct dp_core *core, const struct dp_tail *tail,
 		    const struct wire_grant *grant)
 {
 	bool is_winner = tail->campaign.candidate == grant->winner.candidate;
@@ -52,13 +52,16 @@ static enum qr_error append_resignation(struct dp_core *core, struct dp_group *g
 					struct wire_grant grant)
 {
 	const struct dp_partition_state *partition = group->partition;
+	enum qr_error error;
 
 	grant.winner.op = WIRE_CAMPAIGN_RESIGN;
-	group->leader.election.renewed_ns = core->now_ns;
-	return dp_cursors_set_note(
+	error = dp_cursors_set_note(
 		core, group,
 		dp_cursors_find(&partition->cursors, WIRE_ELECTION_CURSOR, partition->last),
 		WIRE_ELECTION_CURSOR, wire_grant_note(&grant));
+	if (error == QR_OK)
+		group->leader.election.renewed_ns = core->now_ns;
+	return error;
 }
 
 /** Make the write that the campaign needs, if any. */

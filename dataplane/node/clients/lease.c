@@ -35,7 +35,7 @@ qr_ns dp_lease_left_ns(const struct dp_core *core, const struct dp_group *group,
 	return qr_later(end_ns(group, grant), core->now_ns) - core->now_ns;
 }
 
-qr_ns dp_lease_wait_ns(struct dp_core *core, const struct dp_tail *tail,
+qr_ns dp_lease_wait_ns(const struct dp_core *core, const struct dp_tail *tail,
 		       const struct wire_grant *grant)
 {
 	qr_ns turn_ns = end_ns(tail->group, grant) + dp_waiting_line_delay_ns(core, tail);
@@ -93,7 +93,8 @@ enum qr_error dp_lease_answer(struct dp_core *core, const struct dp_tail *tail,
 	if (tail->campaign.op == WIRE_CAMPAIGN_RUN && ret_holder->left_ms == 0) {
 		ret_holder->left_ms =
 			(uint32_t)((dp_lease_wait_ns(core, tail, &grant) + QR_MS - 1) / QR_MS);
-	} else if (tail->campaign.op == WIRE_CAMPAIGN_RESIGN && ret_holder->left_ms == 0 &&
+	} else if (tail->campaign.op == WIRE_CAMPAIGN_RESIGN &&
+		   grant.winner.op == WIRE_CAMPAIGN_RESIGN &&
 		   tail->campaign.candidate == grant.winner.candidate) {
 		group->leader.election.renewed_ns = core->now_ns; /* The turns count from here. */
 		dp_waiting_line_nudge(core, group);

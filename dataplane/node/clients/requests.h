@@ -231,6 +231,7 @@ struct dp_waiting_place {
 	qr_group group;
 	uint64_t candidate;
 	struct dp_address to;
+	qr_ns turn_ns;	/* by which it delays the candidates behind it */
 	qr_ns until_ns; /* it loses the place unless it asks again by then */
 };
 

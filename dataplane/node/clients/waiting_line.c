@@ -22,71 +22,65 @@ static bool is_waiting(const struct dp_core *core, const struct dp_waiting_place
 static void compact(struct dp_core *core)
 {
 	struct dp_waiting_line *line = &core->clients.line;
-	uint32_t kept = 0;
+	uint32_t live_count = 0;
 
 	for (uint32_t p = 0; p < line->count; p++) {
 		if (core->now_ns < line->places[p].until_ns)
-			line->places[kept++] = line->places[p];
+			line->places[live_count++] = line->places[p];
 	}
-	line->count = kept;
+	line->count = live_count;
 }
 
-/** Returns NULL if the candidate has no place. `ret_delay_ns` is for those ahead of it. */
-static struct dp_waiting_place *find(struct dp_core *core, const struct dp_tail *tail,
-				     qr_ns *ret_delay_ns)
+/** The candidate's position in the table, or the table's count. */
+static uint32_t find(const struct dp_core *core, const struct dp_tail *tail)
 {
-	struct dp_waiting_line *line = &core->clients.line;
-	qr_ns turn_ns = qr_earlier(tail->campaign.lease_ms * QR_MS / 4, TURN_MAX_NS);
+	const struct dp_waiting_line *line = &core->clients.line;
+	uint32_t p = 0;
 
-	*ret_delay_ns = 0;
-	for (struct dp_waiting_place *place = line->places; place < line->places + line->count;
-	     place++) {
-		if (!is_waiting(core, place, tail->group))
-			continue;
-		if (place->candidate == tail->campaign.candidate)
-			return place;
-		*ret_delay_ns += turn_ns;
-	}
-	return NULL;
+	while (p < line->count && (line->places[p].candidate != tail->campaign.candidate ||
+				   !is_waiting(core, &line->places[p], tail->group)))
+		p++;
+	return p;
 }
 
-qr_ns dp_waiting_line_delay_ns(struct dp_core *core, const struct dp_tail *tail)
+qr_ns dp_waiting_line_delay_ns(const struct dp_core *core, const struct dp_tail *tail)
 {
-	qr_ns delay_ns;
+	const struct dp_waiting_place *places = core->clients.line.places;
+	qr_ns delay_ns = 0;
 
-	(void)find(core, tail, &delay_ns);
+	for (uint32_t p = find(core, tail); p > 0; p--)
+		delay_ns +=
+			is_waiting(core, &places[p - 1], tail->group) ? places[p - 1].turn_ns : 0;
 	return delay_ns;
 }
 
 void dp_waiting_line_stay(struct dp_core *core, const struct dp_tail *tail)
 {
 	struct dp_waiting_line *line = &core->clients.line;
-	struct dp_waiting_place *place;
-	qr_ns delay_ns;
+	qr_ns lease_ns = tail->campaign.lease_ms * QR_MS;
+	uint32_t p = find(core, tail);
 
 	QR_ASSERT(tail->campaign.op == WIRE_CAMPAIGN_RUN);
-	place = find(core, tail, &delay_ns);
-	if (place == NULL) {
+	if (p == line->count) {
 		compact(core);
 		if (line->count == DP_PLACES_MAX)
 			return; /* Its turn comes after all the others. */
-		place = &line->places[line->count++];
+		p = line->count++;
 	}
-	*place = (struct dp_waiting_place){
+	line->places[p] = (struct dp_waiting_place){
 		.group = tail->group->config.group,
 		.candidate = tail->campaign.candidate,
 		.to = tail->to,
-		.until_ns =
-			core->now_ns + qr_earlier(tail->campaign.lease_ms * QR_MS, SILENCE_MAX_NS)};
+		.turn_ns = qr_earlier(lease_ns / 4, TURN_MAX_NS),
+		.until_ns = core->now_ns + qr_earlier(lease_ns, SILENCE_MAX_NS)};
 }
 
 void dp_waiting_line_leave(struct dp_core *core, const struct dp_tail *tail)
 {
-	qr_ns delay_ns;
-	struct dp_waiting_place *place = find(core, tail, &delay_ns);
+	uint32_t p = find(core, tail);
 
-	if (place != NULL)
-		place->until_ns = 0;
+	if (p < core->clients.line.count)
+		core->clients.line.places[p].until_ns = 0;
 }
 
 void dp_waiting_line_nudge(struct dp_core *core, const struct dp_group *group)

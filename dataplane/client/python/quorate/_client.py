@@ -153,7 +153,7 @@ class Client:
     """Run an instance of the state machine in a log with three partitions. `state` must be a new object, and only the machine may use it from now on.
 
     `versions` is the version of the code, or the lowest and the highest one that it supports.
-    `program` must be the same in all candidates. By default it is the name of the state's class, or of the base class that is a complete state.
+    `program` must be the same in all candidates. By default it is the name of the state's class, after those of its bases.
     """
     settings: dict[str, Setting] = {
       "name": name, "lease_ms": None if lease is None else _to_ms("lease", lease), "candidate": candidate, "snapshot_bytes": snapshot_bytes,

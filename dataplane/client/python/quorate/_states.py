@@ -39,11 +39,9 @@ def release(state: object) -> None:
 
 
 def program_of(state: object) -> str:
-  """The name of the most basic class that is a complete state, so that a subclass counts as the same program."""
-  for base in reversed(type(state).__mro__):
-    if all(hasattr(base, method) for method in ("apply", "save", "load")) and not inspect.isabstract(base) and not getattr(base, "_is_protocol", False):
-      return base.__name__
-  return type(state).__name__
+  """The names of the classes that are complete states, from the base on. So a subclass counts as its base's program, but not as its sibling's."""
+  return ".".join(base.__name__ for base in reversed(type(state).__mro__) if all(hasattr(base, method) for method in ("apply", "save", "load"))
+                  and not inspect.isabstract(base) and not getattr(base, "_is_protocol", False))
 
 
 def check_saved(result: object, size_bytes: int) -> None:

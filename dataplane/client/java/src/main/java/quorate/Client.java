@@ -113,13 +113,15 @@ public final class Client implements AutoCloseable {
     }
   }
 
-  /** The name of the most basic class that is a complete state, so that a subclass or a proxy counts as the same program. */
+  /** The names of the state's concrete classes, from the base on. Anonymous classes and proxies have no lasting name. */
   private static String programOf(StateMachine state) {
-    Class<?> program = state.getClass();
-    for (Class<?> base = program; StateMachine.class.isAssignableFrom(base); base = base.getSuperclass()) {
-      program = Modifier.isAbstract(base.getModifiers()) ? program : base;
+    List<String> names = new ArrayList<>();
+    for (Class<?> type = state.getClass(); StateMachine.class.isAssignableFrom(type); type = type.getSuperclass()) {
+      if (!Modifier.isAbstract(type.getModifiers()) && type.getSimpleName().matches("[^$]+")) {
+        names.addFirst(type.getSimpleName());
+      }
     }
-    return program.getSimpleName();
+    return String.join(".", names);
   }
 
   /** Opens a caller of the state machine in this log. A later call reports a log that does not exist. */
