@@ -180,7 +180,7 @@ def refusals(nodes):
 
 def signals(nodes):
   """SIGTERM reaches the command, which keeps the lease and its epoch until it has ended"""
-  script = 'trap \'sleep 2; echo bye | "$@" --epoch $QUORATE_EPOCH; exit 9\' TERM; echo ready; sleep 60 & wait'
+  script = 'trap \'sleep 2; echo bye | "$@" --epoch $QUORATE_EPOCH; exit 9\' TERM; sh -c "echo ready; exec sleep 60" & wait'
   with nodes.popen("elect", "jobs", "--lease", "1", "--", "sh", "-c", script, "sh", *IN_A_JOB, *nodes._command(["append", "jobs"]), stdout=subprocess.PIPE,
                    stderr=subprocess.PIPE) as holder:
     holder.stdout.readline()

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Nodes, control daemons and clients at IPv6 addresses, alone and beside IPv4 ones.
 
 All of it is on the loopback's addresses. What a machine without IPv6 says is seen in a network

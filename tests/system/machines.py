@@ -191,7 +191,7 @@ def digests_in_snapshots(nodes):
     def load(self, stream):
       pass
 
-  class Rehashed(Tally):
+  class Rehashed(Hashed):
     def digest(self):
       return -self.count
 
