@@ -376,6 +376,13 @@ static enum qr_error serve(const struct dp_config *config, const struct dp_node_
 	return error;
 }
 
+/** librdkafka takes an IPv6 address with its brackets for a host name, and checks that name. */
+static void add_bracketed(char **names, const char *endpoint)
+{
+	if (endpoint[0] == '[')
+		ctl_heap_add(names, "%.*s],", (int)strcspn(endpoint, "]"), endpoint);
+}
+
 static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *node,
 			 struct options *options)
 {
@@ -391,8 +398,11 @@ static enum ctl_exit run(struct dp_config *config, const struct dp_node_config *
 	options->policy.is_secured = config->security_mode == SEAL_MODE_REQUIRED;
 	if (options->policy.ca == NULL && config->tls_ca[0] != '\0')
 		options->policy.ca = config->tls_ca;
-	tls.names = names = ctl_tls_settings_names(
+	names = ctl_tls_settings_names(
 		config, node, options->policy.is_behind_nat || qr_ip_is_none(node->kafka.ip));
+	add_bracketed(&names, dp_config_endpoint(node, "kafka").text);
+	add_bracketed(&names, node->advertise_kafka);
+	tls.names = names;
 	error = ctl_tls_files_watch(ctl_tls_settings_paths(config, tls), &options->policy.tls);
 	if (error == QR_OK)
 		error = serve(config, node, options);

@@ -9,6 +9,7 @@ import contextlib
 import os
 import shutil
 import socket
+import ssl
 import subprocess
 
 import gateways
@@ -173,6 +174,9 @@ def kafka_over_tls():
             nodes.quorate(*"client create app --role admin --write app.properties --format librdkafka".split(), cwd=nodes.directory)
             subprocess.run("kcat -F app.properties -P -t demo".split(), input=b"paid\n", cwd=nodes.directory, check=True, timeout=60)
             equal(nodes.quorate("read", "demo").stdout, b"paid\n", "the record")
+            trust = ssl.create_default_context(cadata=nodes.quorate("cluster", "ca").stdout.decode())
+            trust.verify_flags |= ssl.VERIFY_X509_STRICT
+            trust.wrap_socket(socket.create_connection(("::1", kafka.port(1)), 60), server_hostname="::1").close()
 
 
 def one_process():

@@ -113,13 +113,6 @@ char *ctl_kafka_properties_text(const struct ctl_kafka_properties *properties, c
 		free(line);
 	} else {
 		ctl_heap_add(&text, CA_LOCATION, ca_file);
-		if (strchr(properties->servers, '[') != NULL) {
-			ctl_heap_add(
-				&text,
-				"# librdkafka cannot match an IPv6 address with a certificate.\n"
-				"# This authority certifies only the cluster's own servers.\n"
-				"ssl.endpoint.identification.algorithm=none\n");
-		}
 	}
 	return text;
 }

@@ -288,6 +288,13 @@ char *ctl_authority_load_endorsements(const struct seal_key *key, const char *ke
 
 /* ---- a server's certificate ---- */
 
+static bool is_bracketed_ip(const char *name)
+{
+	size_t length = name[0] == '[' ? strspn(name + 1, "0123456789abcdefABCDEF:") : 0;
+
+	return length != 0 && strcmp(name + 1 + length, "]") == 0;
+}
+
 static bool add_name(gnutls_x509_crt_t certificate, const char *name)
 {
 	static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -304,7 +311,8 @@ static bool add_name(gnutls_x509_crt_t certificate, const char *name)
 						    size_bytes, GNUTLS_FSAN_APPEND) >= 0;
 	}
 	/* Some clients refuse the whole certificate for one malformed name. */
-	if (length == 0 || strspn(name, letters) != length || name[0] == '.')
+	if (!is_bracketed_ip(name) &&
+	    (length == 0 || strspn(name, letters) != length || name[0] == '.'))
 		return true;
 	return gnutls_x509_crt_set_subject_alt_name(certificate, GNUTLS_SAN_DNSNAME, name,
 						    (unsigned)length - (name[length - 1] == '.'),
