@@ -115,6 +115,27 @@ def several_class_loaders(nodes):
     equal(run(*JAVA, write("Loaders.java", LOADERS), classes(), QUORATE_CONFIG=nodes.config, QUORATE_CONTEXT="", **library), "unloaded\n", "the loaders")
 
 
+EXITS = """
+import java.nio.ByteBuffer;
+import quorate.*;
+
+class Exits {
+  public static void main(String[] arguments) throws Exception {
+    Client client = Client.connect();
+    Runtime.getRuntime().addShutdownHook(new Thread(client::close));
+    client.bufferProducer("demo", java.util.Map.of(), (sequence, partition, offset, error) -> System.exit(0)).send(null, ByteBuffer.allocate(1));
+    Thread.sleep(60_000);
+    Runtime.getRuntime().halt(1);
+  }
+}
+"""
+
+
+def a_callback_exits(nodes):
+  """a shutdown hook closes the client although a callback has called System.exit"""
+  run(*JAVA, "-cp", classes(), write("Exits.java", EXITS), QUORATE_CONFIG=nodes.config, QUORATE_CONTEXT="")
+
+
 MOVED = """
 import java.nio.file.*;
 import quorate.*;
@@ -187,4 +208,5 @@ def make():
 
 
 if __name__ == "__main__":
-  tap.run([matches_the_headers, *map(own_test, OWN_TESTS), explains_a_bad_library, several_class_loaders, a_found_cluster_stays_the_same, manual], make)
+  tap.run([matches_the_headers, *map(own_test, OWN_TESTS), explains_a_bad_library, several_class_loaders, a_callback_exits,
+           a_found_cluster_stays_the_same, manual], make)

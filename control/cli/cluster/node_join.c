@@ -155,8 +155,10 @@ static bool choose_host(struct joining *joining, const json_t *nodes)
 
 		joining->host = ctl_heap_print("%s", ctl_units_address(own, port).text);
 	} else {
-		ctl_complain(
-			"this machine's address is not known: give it with --host ADDRESS:PORT");
+		ctl_complain("this machine has no known route to '%s': check that address, which "
+			     "for IPv6 is like [fd00::1]:7180, or give this machine's with --host "
+			     "ADDRESS:PORT",
+			     joining->arguments->name);
 	}
 	return joining->host != NULL;
 }

@@ -21,7 +21,7 @@
 #include "dataplane/host/text.h"
 
 #define REUSE_MAX_S 300 /* after this long, the credential process runs again */
-#define RETRY_MAX_S 60	/* likewise after a failure, while the earlier credentials are valid */
+#define RETRY_S 60	/* likewise after a failure, while the earlier credentials are valid */
 
 static int shared_fd = -1;
 
@@ -145,10 +145,10 @@ static void load_shared(struct archive_credential_cache *cache)
 		explicit_bzero(cache, sizeof(*cache));
 }
 
-/** Reuse the output for half of its remaining life. A failed write only costs another run. */
-static void keep(struct archive_credential_cache *cache, time_t life_s, qr_ns max_s)
+/** A failed write only costs another run. */
+static void keep(struct archive_credential_cache *cache, qr_ns reuse_s)
 {
-	cache->fresh_until_ns = dp_time_now() + qr_earlier((qr_ns)life_s / 2, max_s) * QR_SECOND;
+	cache->fresh_until_ns = dp_time_now() + reuse_s * QR_SECOND;
 	cache->checksum = checksum_of(cache);
 	(void)!pwrite(shared_fd, cache, sizeof(*cache), 0);
 }
@@ -182,10 +182,10 @@ static enum qr_error ask_process(struct archive_credential_source *source,
 			    : explain_status(status, problem);
 	if (error == QR_OK) {
 		memcpy(cache->output, output, sizeof(output));
-		keep(cache, life_s, REUSE_MAX_S);
+		keep(cache, qr_earlier((qr_ns)life_s / 2, REUSE_MAX_S));
 	} else if (take_output(cache->output, credentials, &life_s, &ignored) == QR_OK) {
 		warnx("%s; using its earlier credentials", problem->text);
-		keep(cache, life_s, RETRY_MAX_S);
+		keep(cache, RETRY_S);
 		error = QR_OK;
 	}
 	explicit_bzero(output, sizeof(output));

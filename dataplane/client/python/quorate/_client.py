@@ -12,7 +12,7 @@ from datetime import datetime
 from types import TracebackType
 from typing import Any, Literal, overload
 
-from ._caller import Caller
+from ._caller import Caller, logger
 from ._consumer import Consumer, Position
 from ._election import Election
 from ._errors import ConfigError, Error, UsageError, doubt_of
@@ -247,7 +247,10 @@ _clients: weakref.WeakValueDictionary[int, Client] = weakref.WeakValueDictionary
 
 @atexit.register
 def _close_all() -> None:
-  with contextlib.ExitStack() as stack:
-    for reference in _clients.valuerefs():
-      if client := reference():
-        stack.push(client)
+  try:
+    with contextlib.ExitStack() as stack:
+      for reference in _clients.valuerefs():
+        if client := reference():
+          stack.push(client)
+  except Error as error:
+    logger.error("a client was still open at the exit, and closing it has failed: %s", error)

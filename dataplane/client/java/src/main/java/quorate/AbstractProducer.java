@@ -10,6 +10,8 @@ import java.util.Map;
 abstract class AbstractProducer extends Handle {
   private static final int BATCH_MAX = 1024;
 
+  private static final long EXIT_LOOK_NANOS = 1_000_000_000;
+
   final Worker worker = new Worker(this, this::step);
 
   // Only the worker uses the batch.
@@ -190,10 +192,13 @@ abstract class AbstractProducer extends Handle {
     synchronized (poller) {
       boolean first = !closing;
       closing = true;
-      poller.awaitUninterruptibly(Poller.FOREVER, () -> delivered == sent || !isOpen());
+      boolean isOver = false;
+      while (!isOver) {
+        isOver = poller.awaitUninterruptibly(EXIT_LOOK_NANOS, () -> delivered == sent || !isOpen()) || worker.isExiting();
+      }
       free();
       if (first && delivered != sent) {
-        throw new QuorateException(ErrorCode.IO, "the client failed before all records had a result", true, null);
+        throw new QuorateException(ErrorCode.IO, "the client failed, or a callback exited, before all records had a result", true, null);
       }
       if (first && failure != null) {
         throw QuorateException.from(failure, false);

@@ -1,5 +1,6 @@
 package quorate;
 
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.atomic.AtomicLong;
@@ -17,6 +18,7 @@ final class Worker {
   private final Handle handle;
   private final BooleanSupplier step;
   private final AtomicLong turn = new AtomicLong(); // odd while the loop's thread completes a future
+  private volatile Runner latest;
   private long watchedTurn;
   private long watchedNanos;
 
@@ -27,6 +29,7 @@ final class Worker {
     Runner() {
       super("quorate-" + handle.getClass().getSimpleName());
       setDaemon(true);
+      latest = this;
     }
 
     @Override
@@ -81,6 +84,12 @@ final class Worker {
     if (inCallback(poller)) {
       throw new IllegalStateException("this wait could deadlock inside a callback: move it to another thread");
     }
+  }
+
+  /** True if a callback has called System.exit, which never returns, and waits for the shutdown hooks. */
+  boolean isExiting() {
+    return Arrays.stream(latest.getStackTrace())
+        .anyMatch(frame -> frame.getClassName().equals("java.lang.Runtime") && frame.getMethodName().equals("exit"));
   }
 
   /** The caller holds the lock. */
