@@ -23,6 +23,7 @@ ctl_web_files = files(
   'page.js',
   'panel.js',
   'quorum.js',
+  'records.css',
   'records.js',
   'route.js',
   'services.js',

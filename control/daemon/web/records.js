@@ -190,7 +190,24 @@ export function open(name) {
 	search();
 }
 
+function frame() {
+	const field = (title, attributes) => h('label', {class: 'field'}, h('span', {}, title), h('input', attributes));
+	const text = name => ({type: 'search', name, spellcheck: 'false', autocomplete: 'off'});
+	const column = title => h('th', {scope: 'col', class: ['Partition', 'Offset'].includes(title) && 'figure'}, title);
+
+	return [h('h2', {}, 'Records'),
+		h('form', {id: 'records-search', role: 'search', 'aria-label': 'Records'},
+		  field('Key', text('key')), field('Value contains', text('contains')),
+		  field('Appended since', {type: 'datetime-local', name: 'since', step: 1}),
+		  h('div', {class: 'buttons'}, h('button', {class: 'primary'}, 'Search'), h('button', {type: 'reset'}, 'Newest')),
+		  h('label', {class: 'check'}, h('input', {type: 'checkbox', id: 'records-live'}), ' Live tail')),
+		h('div', {id: 'records-box', class: 'scroll records', tabindex: 0, role: 'region', 'aria-label': 'Records'},
+		  h('table', {}, h('thead', {}, h('tr', {}, ['Appended', 'Partition', 'Offset', 'Key', 'Value'].map(column))), h('tbody', {id: 'records'}))),
+		h('div', {id: 'records-state', role: 'status'})];
+}
+
 export function begin() {
+	fill(byId('records-part'), frame());
 	const form = byId('records-search');
 
 	document.addEventListener('click', ({target}) => target.id === 'records-more' && readOn(list));
