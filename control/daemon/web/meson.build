@@ -7,6 +7,7 @@ ctl_web_files = files(
   'api.js',
   'audit.js',
   'charts.js',
+  'coordination.js',
   'dialog.js',
   'dialogs.js',
   'dom.js',

@@ -1,0 +1,1 @@
+/* Elections and state machines, in one list. */
