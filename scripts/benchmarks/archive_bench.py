@@ -1,7 +1,7 @@
 """Measure what the archive costs: the latency of appends, requests for quiet partitions, a month's bill, memory, and reads of offloaded records.
 
 Each case starts three nodes with their daemons. The latency case archives to a directory in memory, so that the archive takes nothing of the
-nodes' disk. The others use the tests' S3 server, which delays each request by 30 ms.
+nodes' disk. The others use the tests' S3 server, which delays each request by 30 ms. Needs time and curl.
 """
 import contextlib
 import hashlib

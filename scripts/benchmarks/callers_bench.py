@@ -1,6 +1,12 @@
 """Measure the callers of state machines: the keyed store against etcd, a command against an append, an instance's death, and a large snapshot.
 
-Three nodes, three instances and the load run in processes of their own. docs/benchmarks/peers.md has the method.
+Three nodes, three instances in Go and the load run in processes of their own. Records have 100 B, and each run reads them all back.
+Needs Go, and `scripts/install-deps peers` for etcd.
+
+store    Puts of new keys into the keyed store and into etcd, in turns. The store also publishes each change for its watches.
+latency  One command in flight, to a machine that does no work; and one plain append, in turns.
+deaths   The same commands, while two instances die of kill -9, one after the other.
+saving   The same commands, before and while an instance saves 1 GiB from a frozen copy.
 """
 import json
 import statistics

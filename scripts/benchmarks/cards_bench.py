@@ -2,7 +2,7 @@
 
 Starts three nodes in network namespaces of its own (root, iproute2), each with an interface that it drives by AF_PACKET.
 With --machines each has an emulated machine and a PCI card instead: compare the two ways there, and nothing else. The
-ways take turns; the table shows medians.
+ways take turns; the table shows medians. --machines needs QEMU.
 """
 import contextlib
 import os

@@ -3,7 +3,19 @@
 One thread runs three sealed nodes and their clients over memif, without a disk and in virtual time. valgrind counts the instructions of all the
 leader's turns. Needs neither root nor a network.
 
+The random numbers are fixed, and each disk operation succeeds in the next turn. Before the count begins and ends, the clients pause until the slower
+follower has caught up. valgrind does not count the kernel, and counts each step of a repeated string instruction. The writes are those that the core
+asks for, without the journal, packing, and zeros for new space.
+
 In the loads on veth, the nodes and a real libquorate use the kernel's sockets instead, and the figures are for a MiB. They need root.
+Their records have 100 to 500 bytes. A veth pair delivers each packet before the system call returns, so these loads also repeat exactly.
+Each moves 4 MiB once to warm up, and once more for the count. The reader is served from memory.
+
+To count the packages' build:
+
+  scripts/package
+  ninja -C build-package/quorate-source/build tests/bench/packets/count
+  scripts/bench counts --build build-package/quorate-source/build
 """
 import contextlib
 import json

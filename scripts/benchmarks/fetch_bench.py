@@ -2,7 +2,7 @@
 
 One node stores batches of 15 records of 1 KiB, as Java's producer sends them. A consumer that only finds the batches' ends then reads them
 from the disk, with Java's limits. In the end, a producer appends lone records through the same loop of the gateway: alone, and beside that consumer.
-With --card the node has an AF_PACKET device, in a network namespace; that needs root.
+With --card the node has an AF_PACKET device, in a network namespace; that needs root. Needs python3-kafka.
 """
 import contextlib
 import multiprocessing

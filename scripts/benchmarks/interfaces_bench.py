@@ -2,7 +2,23 @@
 
 Each size of record gets a new secured cluster with default settings. Within a row, the interfaces take turns.
 The shapes are small (16 B), medium (300 B), large (64 KiB) and varying (16 B to 4 KiB), on one partition or, with the suffix -64, on 64.
-Transactions and searches use only medium records, and state machines only one partition. docs/benchmarks/interfaces.md has the method.
+Transactions and searches use only medium records, and state machines only one partition.
+
+Each of the three nodes has a control daemon and a Kafka gateway. HTTP and Kafka use loopback without TLS. Records are JSON objects. On 64 partitions
+they have keys, except as plain lines or NDJSON through the CLI and HTTP. HTTP's client is Python's http.client.
+
+append       The client sends without waiting, and flushes. Kafka's producer is idempotent and has a delivery callback.
+             HTTP posts 1,000 records or 1 MiB at a time.
+read         The client iterates over a log that the CLI has filled. Kafka's consumer takes 1,000 records a call.
+group        The client joins a new group, reads the same log, and commits.
+transaction  The client commits ten records at a time.
+search       The client reads one record from a time in the middle of a log. The figure includes what the client reads ahead.
+command      The client submits commands to a state machine without waiting, and applies them.
+catch-up     The client starts an instance of a state machine, which applies a log.
+
+Each cell warms up first, and each round checks the number of records and their bytes. A figure is the median of the rounds, and a ratio is the median
+of the ratios within a round. The nodes' time includes their polling, but not the work that they defer until after a round. The CLI's figures exclude
+its start, except for transactions and searches. The interfaces need their own tools: Go, Rust, the JDK, python3-kafka and python3-confluent-kafka.
 """
 import contextlib
 import dataclasses

@@ -1,6 +1,7 @@
 """Measure Quorate's Kafka gateways and Apache Kafka in turns, with Kafka's own tools.
 
-docs/benchmarks/peers.md has the method.
+ProducerPerformance runs in one JVM, with acks=all and otherwise Java's defaults. On two cores, the brokers' JIT compilers distort Kafka's figures.
+Needs the JDK, Maven, openssl and python3-kafka.
 """
 import concurrent.futures
 import contextlib

@@ -1,7 +1,24 @@
 """Measure one key-value service in Java on Quorate's state machines and on Aeron Cluster: rate, p99 and failover.
 
 Both run three replicas of the service and a client in a fourth JVM, and acknowledge a command after two disks have it.
-docs/benchmarks/peers.md has the method.
+The service is tests/bench/peers/KeyValue.java. Each command is one message of 64 bytes, and the client checks every result. Quorate takes snapshots
+as by default, and Aeron takes none. Aeron has the settings of `scripts/bench peers`. Needs `scripts/install-deps peers`.
+
+Rates. Each system starts once, with long timeouts, and runs the loads until its JIT compilers use less than 0.02 CPUs, or for --jvm-warmup.
+If the column `JIT CPUs` is not near 0, raise --jvm-warmup. Aeron runs with the idle strategies yield and backoff, in separate rows.
+
+Failover. Each round has a new cluster and one command in flight. After 3 s of load, kill -9 ends Aeron's leader, or Quorate's elected instance and
+the node that leads all three partitions. The table gives the longest wait for a result, and the time until a successor knows that its election is
+committed. A round is `unstable`, and has no figures, if a member reports an election or an error in the second before the kill, or if the service
+does not start or recover. Two such rounds end the rounds with that timeout.
+
+In the failover, Aeron uses backoff, and has settings of its own:
+- The heartbeat interval is a tenth of the heartbeat timeout.
+- The election timeout is a fifth of the heartbeat timeout, because a ballot that lacks the dead member's vote lasts for the whole election timeout.
+- Term buffers have 1 MiB and are sparse, because a follower must create them and join the new log within the heartbeat timeout.
+- The first election has timeouts of 10 s for heartbeats and 500 ms for the election, because the JVMs are still loading classes.
+A new leader repeats the SETUP frame of its log only every 100 ms, a constant in Aeron. A follower with a timeout that short can need several attempts
+to join, so 200 ms is measured too.
 """
 import collections
 import functools

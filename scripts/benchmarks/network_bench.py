@@ -1,13 +1,30 @@
 """Measure Quorate against TCP cubic on fast, narrow, long and lossy links. Needs root.
 
 In the first rows, three secured nodes and a client each have a network namespace, with veth pairs at a bridge and an MTU of 1,500. Records have 100
-to 500 bytes. docs/benchmarks/network.md explains the columns.
+to 500 random bytes.
 
 one, many    A producer appends as fast as it can to 1 partition, or with keys to 64. Node 1 leads them all.
 gbit-one, gbit-many
              The same, while tbf limits node 1 to 1 Gbit/s.
 reader       A client reads a log of 256 MiB.
 polled       Like `one`, but memif joins the nodes, with frames of 1,500 bytes.
+
+Each round starts a new cluster with `link = host` and `idle = thrifty`, so CPU time measures work. The load runs for five seconds before the measured
+time. A process's CPU time includes the kernel's work for it, but not the kernel's own threads. On veth, a sender also pays for the bridge and for its
+receiver's interrupt; so do TCP and Kafka. The reader's times include the start of `quorate read`.
+
+MiB/s counts the keys and values that a follower gains, as the mean of both. Kernel packets are those that the leader's machine hands to its device;
+with segmentation offload, each holds many frames. Frames on memif do not count. A ratio is the median of the ratios within a round.
+docs/benchmarks/network.md explains the other columns. Each round measures the floor anew (floor.py): TCP runs for a second, and the other steps use
+the nodes' own code on blocks of 16 KiB.
+
+With --kafka, the producer and the followers use TLS, the topic has flush.messages=1, and the first broker leads all partitions. Four idempotent
+producers of franz-go with acks=all share the input, because a broker handles one request of a connection at a time. Each buffers 16 MiB, lingers for
+10 ms, and sends batches of up to 4 MiB without compression. The brokers start once, and are paused between their turns. This also needs openssl.
+
+Give --against a release build: the programs that the tests keep in ~/.cache/quorate/released are not optimized. To profile the leader:
+
+  scripts/bench network --only many --runs 1 --beside 'perf record -g -o /tmp/$ROW.perf -p $LEADER'
 
 In the other cases, an emulated link with an MTU of 1,500 joins two network namespaces. Records have 1 KiB.
 
@@ -19,6 +36,7 @@ replication  The leader of all partitions and a producer without a limit are at 
 policer      The same, but the link has no queue. It drops what exceeds a token bucket, which holds 100 ms of its rate.
 catch-up     On the links with a queue, lone appends to one log are timed alone, and while a follower catches up with another log.
 overload     A producer offers four partitions 0.7 to 2 times what such a link of 20 Mbit/s can carry, or disks that nbdkit limits to 40 Mbit/s.
+             This needs `scripts/install-deps peers`.
 """
 import contextlib
 import ctypes

@@ -4,7 +4,15 @@ A sealed leader has one CPU. Its two followers and all clients share another, wh
 leader's core works for each record and packet. Every path polls without pause. The paths take turns, and the table shows medians.
 
 The kernel's path is loopback with recvmmsg, sendmmsg, and segmentation and receive offload. AF_XDP runs on veth pairs at a bridge, in copy mode.
-The poll-mode device is memif. Needs root for a network namespace of its own.
+The poll-mode device is memif. Needs root for a network namespace of its own, and `scripts/install-deps peers` for dpdk-testpmd.
+
+One process runs quorated's poll loops, ports and cores. Each disk operation succeeds in the next turn, and stores nothing. A follower that falls out of
+the leader's window therefore cannot catch up, and its round is repeated. Each client has its own address, channel and session, and sends each record
+in a datagram of its own. Latency runs from a client's send to its acknowledgement. The leader's time is that of its turns with work, as the median of
+100 slices of a round. Its packets include those to and from the followers, and a datagram in cells counts as one.
+
+--instructions runs one round on one CPU of QEMU, whose clock then counts instructions, including the kernel's. Each step of a repeated string
+instruction counts as one.
 """
 import json
 import os

@@ -1,7 +1,28 @@
 """Measure Quorate, libraft, Aeron Cluster, Kafka, NATS, Redis and etcd in turns on one disk.
 
-Every run reads back what was acknowledged; a missing record
-ends the script. docs/benchmarks/peers.md has the method.
+Every run reads back what was acknowledged; a missing record ends the script. No run tests a power cut.
+In a load's name, a number counts what is in flight, `large` means 1 KiB, `wide` 64 partitions, and `rate` an open loop.
+
+One system runs at a time, in rotating order, on empty directories. Kafka and Aeron start only once, and are paused between turns. If `jit_cpus` in the
+JSON is not near 0, raise --jvm-warmup. Latency ends at the acknowledgement, or at a consumer in the producer's process, and each record has the latency
+of its batch. Each partition gets an equal share of the load. In an open loop, a peer has at most 256 batches in flight, and is not charged for a late
+timer. Consumers wait at the leader; Kafka's has no group, and NATS's is a pull consumer without replicas or acknowledgements. Each Kafka transactor is
+an idempotent producer that retries after 1 ms. Kafka's compilers stay busy in those rows, so do not publish its figures for them.
+
+The largest batch and the main settings of each peer (systems.py has all settings):
+
+libraft  1,024 records in one entry, or 512 entries; TCP_NODELAY, 64 MiB segments, no snapshots.
+Aeron    64 in one message; tests/bench/peers/aeron.properties. The MTU is Aeron's maximum, because the other peers' TCP also uses loopback's large
+         packets. The socket buffers are those of Aeron's own benchmarks, and every load fits into the publication window. Each member is a JVM with
+         four polling threads, and its service only acknowledges. A second table shows how many threads waited for a CPU.
+Kafka    4,096; min.insync.replicas=2, two fetchers, and flush.messages=1 for flushes. The client is franz-go, which saves a fourth JVM. It has
+         acks=all, no lingering, compression or idempotence, and up to four producers with one request in flight each.
+NATS     256 asynchronous publications; `sync_interval: always`, and a stream for each partition.
+Redis    128 pipelined XADD, and then WAIT 1; `appendfsync always`, and no rewriting.
+etcd     512 keys in a transaction; higher size limits.
+
+Needs `scripts/install-deps peers`, which masks the services of etcd and Redis if it installs them. The clients need Go, and Kafka and Aeron need the
+JDK and Maven. The first run of Kafka, NATS or Aeron downloads it. Aeron needs 1 GiB in /dev/shm, and at least 2 MiB in net.core.rmem_max and wmem_max.
 """
 import argparse
 import contextlib

@@ -1,6 +1,7 @@
 """Measure the service registry: lookups, renewals, visibility, failover and the cost to appends.
 
 Three nodes, their daemons and wrk share the machine. The cluster is secured, and every request carries a token.
+Needs `scripts/install-deps peers`.
 """
 import contextlib
 import http.client

@@ -2,7 +2,7 @@
 
 Three processes replicate over the kernel's UDP, and a fourth appends records of 64 B to a new log. Each run gets a new cluster, and the systems take turns.
 The bare disk (tests/bench/bare_disk.c) overwrites three files, and takes part only in open loops without limits.
---max-writes and --max-cpu limit each node like a cloud volume or a container. They need root, and the controllers of cgroup v1.
+--max-writes and --max-cpu limit each node like a cloud volume or a container. They need root, and the controllers of cgroup v1. --svg needs gnuplot.
 """
 import contextlib
 import json

@@ -1,6 +1,16 @@
 """Measure how long Kafka's clients wait during faults, with Quorate and with Apache Kafka.
 
-docs/benchmarks/waits.md has the method.
+Three network namespaces each hold a node, a daemon and a gateway, or a Kafka broker that is also a controller. Both systems have their default
+settings, and the JVMs run without their optimizing compiler. Java's client, librdkafka and franz-go run at the same time with their defaults. Each
+sends 20 records a second to its own topic of six partitions and three replicas, and reads them in a group. The pipeline is librdkafka too: a producer,
+an exactly-once copy in transactions, and a consumer of the copy. Its acknowledgement is the copy's commit.
+
+Each fault gets new clients. The victim leads a third of their partitions, and coordinates their groups and transactions. A fault lasts at least seven
+seconds, and until all clients have recovered or --limit is reached. The machine's return is measured too. A record that has not arrived within half
+of --limit after that is missing. After kill -9 of all machines, they start again three seconds later. For the offline partition, the clients also use
+a topic whose only replica is on the killed machine, and the figures are those of the other topics.
+
+Needs root, nftables, Go, the JDK, Maven, pip and python3-kafka.
 """
 import collections
 import contextlib
