@@ -990,17 +990,17 @@ The commands refuse a number without a unit, and a local time that a change of t
 [[ 0
 :< done
 |  1
-:< failed
+:< failed, or an offline command such as *verify* found damage or a difference
 |  2
 :< wrong usage or configuration
 |  3
 :< unhealthy: the command worked, but found a problem
 |  4
-:< a condition or a fence refused an append or a transaction
+:< a condition or a fence refused an append or a transaction, or a state machine refused a command
 |  5
-:< the nodes aborted a transaction
+:< the nodes aborted a transaction, or a state machine's command failed in all instances
 |  6
-:< the outcome of a transaction is not known
+:< the outcome of a transaction or of a state machine's command is not known
 
 # ENVIRONMENT
 
