@@ -4,7 +4,7 @@
  *
  * What no log without a second copy can survive is not planted: a write that was lost, or went
  * elsewhere, is only found once the settled prefix has grown past it, so its node is `fragile`
- * until then, and is not made to forget (docs/DECISIONS.md 13).
+ * until then, and is not made to forget (docs/DECISIONS.md#torn-writes-and-repair).
  */
 #ifndef QR_TEST_SIM_DISK_H
 #define QR_TEST_SIM_DISK_H

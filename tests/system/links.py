@@ -48,7 +48,7 @@ def decisions():
   rows = dict(re.findall(r"^\| \[(.*?)\]\S* \| (.*)", index, re.MULTILINE))
   for section in sections:
     topic = section.partition("\n")[0]
-    equal(set(re.findall(r"^### (\d+)", section, re.MULTILINE)) - set(re.findall(r"\d+", rows[topic])), set(), f"missing under {topic}")
+    equal(re.findall(r"\[(.*?)\]", rows[topic]), re.findall(r"^### (.*)", section, re.MULTILINE), f"the subjects under {topic}")
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@
  *
  * It reads past the page cache where that can be, since a node that runs writes past it, too, and
  * in pieces of which one is under way at a time: what appends beside it hardly feel
- * (docs/DECISIONS.md, 16).
+ * (docs/DECISIONS.md#sharing-the-disk).
  *
  * Threads: queue and results are under the lock. The file, and the memory of an op between its
  * submission and its completion, are the thread's alone.
