@@ -1,4 +1,4 @@
-"""The rows of `scripts/bench network` between machines: their rounds, and their tables in the form of docs/benchmarks/network.md."""
+"""The rows of `scripts/bench network` between machines: their rounds, and their tables."""
 import contextlib
 import os
 from collections.abc import Callable

@@ -2,7 +2,7 @@
  * The files of one group, out of a backup: segments at the positions that the entries name, the
  * snapshots, and slots that call all of it settled. They are what a node would have that has just
  * applied the last entry: the term is the highest one that the backup's node knew, and nobody has
- * this node's vote. It is for the nodes to be restored alike; docs/operations/backup.md says why.
+ * this node's vote. So all nodes are restored alike.
  *
  * Segments are sparse, and a log of format 4 is packed, so the directory takes no more space than
  * the original. The log's last entry stays in its segment, as on a node. Writeback begins piece by
