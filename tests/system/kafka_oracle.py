@@ -753,7 +753,8 @@ def case_of(sequence, seeds=SEEDS):
 
 def listed():
   """Each listed difference has occurred, and has its row in the manual"""
-  manual = "".join(jvm.read(f"{tap.SOURCE}/docs/kafka/{page}.md") for page in ("clients", "admin", "transactions", "consumer-protocol"))
+  pages = ("kafka/clients", "kafka/admin", "kafka/transactions", "kafka/consumer-protocol", "formats/gateways")
+  manual = "".join(jvm.read(f"{tap.SOURCE}/docs/{page}.md") for page in pages)
   tap.equal([row for row in DIFFERENCES if row not in SEEN], [], "the differences that did not occur")
   tap.equal([row[0] for row in DIFFERENCES if f"\n| {row[0]} |" not in manual], [], "the subjects that the manual lacks")
 
