@@ -14,6 +14,12 @@ bool dp_admin_is_held_back(struct quorate_consumer *consumer);
 void dp_admin_count_only(struct quorate_consumer *consumer,
 			 bool (*counts)(const void *context, const struct quorate_record *record),
 			 const void *context);
+/**
+ * End each partition p before ends[p], or at its end if that comes first. The setting `last` counts
+ * back from there. Call it straight after the open.
+ * @param ends  has an element for each possible partition; borrowed until the close.
+ */
+void dp_admin_end_before(struct quorate_consumer *consumer, const uint64_t *ends);
 /** Whether the partition was added after its log was created. The consumer must be ready. */
 bool dp_admin_is_added(const struct quorate_consumer *consumer, uint32_t partition);
 /**

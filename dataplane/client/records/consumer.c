@@ -667,6 +667,13 @@ void dp_admin_count_only(struct quorate_consumer *consumer,
 	consumer->counts_context = context;
 }
 
+void dp_admin_end_before(struct quorate_consumer *consumer, const uint64_t *ends)
+{
+	QR_ASSERT(consumer->phase < DP_PHASE_SEEKING);
+	QR_ASSERT(consumer->settings.until == UINT64_MAX);
+	consumer->ends = ends;
+}
+
 bool dp_admin_is_added(const struct quorate_consumer *consumer, uint32_t partition)
 {
 	return partition >= dp_handle_count_original(&consumer->handle);

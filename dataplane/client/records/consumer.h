@@ -60,6 +60,7 @@ struct quorate_consumer {
 	struct dp_seek_last last;
 	bool (*counts)(const void *context, const struct quorate_record *record); /* NULL: all do */
 	const void *counts_context;
+	const uint64_t *ends; /* by partition, from dp_admin_end_before; or NULL */
 
 	/* taking */
 	struct dp_merge merge; /* the sources that have batches, or whose queues are deferred */

@@ -187,6 +187,16 @@ void dp_sources_cancel(struct quorate_consumer *consumer)
 
 /* ---- places ---- */
 
+/** The offset before which the caller wants the source to stop; UINT64_MAX: none. */
+static uint64_t bound_of(const struct dp_source *source)
+{
+	const struct quorate_consumer *consumer = source->consumer;
+
+	return consumer->ends != NULL
+		       ? qr_earlier(consumer->ends[source->partition], source->first_end)
+		       : consumer->settings.until;
+}
+
 static void place(struct dp_source *source, const struct dp_seek *seek)
 {
 	const struct dp_consumer_settings *settings = &source->consumer->settings;
@@ -204,8 +214,8 @@ static void place(struct dp_source *source, const struct dp_seek *seek)
 		source->at.is_loose = true;
 	}
 	source->at.fetched = source->next;
-	source->at.until = settings->until;
-	if (settings->until == UINT64_MAX && !settings->follows)
+	source->at.until = bound_of(source);
+	if (source->at.until == UINT64_MAX && !settings->follows)
 		source->at.until = starts_at_end(source) ? source->next : source->first_end;
 	if (source->next > source->at.end)
 		source->at.error = QUORATE_OUT_OF_RANGE;
@@ -220,11 +230,11 @@ static void begin_seeking(struct quorate_consumer *consumer)
 	for (uint32_t i = 0; i < consumer->source_count; i++) {
 		struct dp_source *source = &consumer->sources[i];
 		uint64_t end = start_time_ns(source) == DP_TIME_END ? source->next : source->at.end;
-		uint64_t high = qr_earlier(end, settings->until);
 
 		source->first_end = source->at.end;
+		end = qr_earlier(end, bound_of(source));
 		consumer->seeks[i].low = source->at.start;
-		consumer->seeks[i].high = high > source->at.start ? high : source->at.start;
+		consumer->seeks[i].high = qr_later(end, source->at.start);
 	}
 	dp_seek_begin(consumer->seeks, consumer->source_count, &consumer->last,
 		      wanted_count(settings));
@@ -234,7 +244,8 @@ static void begin_seeking(struct quorate_consumer *consumer)
 static void begin_reading(struct quorate_consumer *consumer)
 {
 	QR_ASSERT(dp_prefetcher_bytes(consumer->prefetcher) == 0); /* no probe or window is left */
-	dp_prefetcher_treat_until(consumer->prefetcher, consumer->settings.until == UINT64_MAX);
+	dp_prefetcher_treat_until(consumer->prefetcher,
+				  consumer->settings.until == UINT64_MAX && consumer->ends == NULL);
 	consumer->phase = DP_PHASE_READING;
 	for (uint32_t i = 0; i < consumer->source_count; i++)
 		place(&consumer->sources[i], &consumer->seeks[i]);

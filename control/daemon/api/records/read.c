@@ -69,6 +69,7 @@ struct reading {
 	char *group;		    /* NULL: none */
 	char *key;		    /* NULL: any */
 	char *contains;		    /* a part of each wanted value; empty: any value */
+	uint64_t *before;	    /* by partition, where to stop; NULL: at the log's end */
 	qr_ns since_ns;		    /* may still be to come, so both consumers need the filter */
 	uint64_t limit;		    /* of `count` */
 	uint64_t count;		    /* records in this page or burst */
@@ -125,7 +126,8 @@ static bool has_more(const struct reading *reading)
 	for (size_t i = 0; i < quorate_consumer_partitions(reading->consumer); i++) {
 		struct quorate_position at = position_at(reading, i);
 
-		if (at.next < at.end)
+		if (at.next < at.end &&
+		    (reading->before == NULL || at.next < reading->before[at.partition]))
 			return true;
 	}
 	return false;
@@ -159,6 +161,8 @@ static int create_consumer(const struct reading *reading, const char *position, 
 			     value == offsets ? "" : offsets, start, value),
 		ret_consumer);
 	free(offsets);
+	if (error == QUORATE_OK && reading->before != NULL)
+		dp_admin_end_before(*ret_consumer, reading->before);
 	if (error == QUORATE_OK)
 		dp_admin_allow_large(*ret_consumer, reading->has_turn);
 	return error;
@@ -178,7 +182,8 @@ static int open_consumer(struct reading *reading, const char *position, const ch
 	if (error != QUORATE_OK)
 		return error;
 	reading->consumer = consumer;
-	reading->may_continue = !reading->is_following && reading->since_ns == 0;
+	reading->may_continue =
+		!reading->is_following && reading->since_ns == 0 && reading->before == NULL;
 	reading->has_old_ends = false;
 	reading->paging.leased_until_ns = 0; /* it covers no partition that had ended */
 	return QUORATE_OK;
@@ -277,6 +282,7 @@ static void take_lease(const struct ctl_http_call *call, struct reading *reading
 {
 	const char *from = ctl_http_query(call->request, "from");
 	char *name = (from != NULL || reading->group != NULL) && reading->form != FORM_EVENTS &&
+				     reading->before == NULL &&
 				     ctl_http_header(call->request, "Last-Event-ID") == NULL
 			     ? sequel_name(reading, from)
 			     : NULL;
@@ -415,6 +421,7 @@ static void close_reading(void *source)
 	free(reading->group);
 	free(reading->key);
 	free(reading->contains);
+	free(reading->before);
 	free(reading);
 }
 
@@ -804,7 +811,8 @@ static bool take_query(const struct ctl_http_call *call, struct reading *reading
 	if (!ctl_api_query_number(call, "limit", INT64_MAX, &reading->limit) ||
 	    !ctl_api_query_number(call, "last", INT64_MAX, &last) ||
 	    !ctl_api_query_number(call, "wait", WAIT_MAX_S, wait_s) ||
-	    !ctl_records_query_moment(call, "since", &reading->since_ns))
+	    !ctl_records_query_moment(call, "since", &reading->since_ns) ||
+	    !ctl_records_query_offsets(call, "before", &reading->before))
 		return false;
 	if (ctl_http_query_count(request, "from") + ctl_http_query_count(request, "since") +
 		    ctl_http_query_count(request, "last") >
@@ -822,6 +830,11 @@ static bool take_query(const struct ctl_http_call *call, struct reading *reading
 			call, "'contains' is too long: give at most %d bytes", CONTAINS_MAX_BYTES);
 	}
 	reading->may_follow = reading->form == FORM_EVENTS || *wait_s > 0;
+	if (reading->before != NULL && (reading->may_follow || reading->group != NULL)) {
+		return ctl_records_refuse_argument(
+			call, "'before' is for a page of earlier records: leave out 'wait' and "
+			      "'group', and ask for no stream");
+	}
 	return true;
 }
 

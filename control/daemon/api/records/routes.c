@@ -6,10 +6,12 @@
 #include "control/daemon/api/mirror.h"
 #include "control/daemon/http/text.h"
 #include "control/shared/base/heap.h"
+#include "control/shared/base/units.h"
 #include "control/shared/cluster/consumer_groups.h"
 #include "control/shared/cluster/transactions.h"
 #include "control/shared/records/moment.h"
 
+#include "dataplane/client/internal/batches.h"
 #include "dataplane/config/keys.h"
 
 #include <stdlib.h>
@@ -28,7 +30,7 @@ static const struct ctl_http_route routes[] = {
 	      .about = "Each line of text or NDJSON is a record, and so is each element of a JSON array. A body of application/octet-stream is one record. A form, which is curl's default type, counts as text.",
 	      .problems = "bad-argument bad-key bad-number bad-record conflict fenced id-taken in-doubt key-too-old log-of-the-cluster log-unavailable no-such-partition record-too-large too-many-keys type-unknown undecided unsupported",
 	      .header = "idempotency", .is_routine = true, .intake = CTL_INTAKE_RECORDS)},
-	{ACTION(GET, "/v1/logs/{log}/records", NULL, "from since last group partition key contains limit wait deleted uncommitted?", "readRecords", "Read records"),
+	{ACTION(GET, "/v1/logs/{log}/records", NULL, "from since last before group partition key contains limit wait deleted uncommitted?", "readRecords", "Read records"),
 	 ctl_records_read, CTL_RULE_LOG_READ, TEXT("records",
 	      ANSWERS(OBJECT(200, "By Accept: the values as lines (the default), a page of JSON, a Record on each line, or a stream in which id is the position and data a Record. The header Quorate-Next is 'from' of the next page, and Quorate-More says whether the log has more", page_resource),
 		      FILE(200, NULL, "text/plain"), FILE(200, NULL, "application/x-ndjson"), FILE(200, NULL, "text/event-stream")),
@@ -185,4 +187,43 @@ bool ctl_records_query_moment(const struct ctl_http_call *call, const char *name
 	return problem == NULL ||
 	       ctl_records_refuse_argument(call, "'%s' in the query is '%.64s', which %s", name,
 					   text, problem);
+}
+
+/* Returns false unless the text is a list such as "0:15,1:40". */
+static bool parse_offsets(char *text, uint64_t ret_offsets[DP_LOG_PARTITIONS_MAX])
+{
+	char *offset;
+
+	memset(ret_offsets, 0xff, DP_LOG_PARTITIONS_MAX * sizeof(*ret_offsets));
+	while ((offset = strsep(&text, ",")) != NULL) {
+		const char *name = strsep(&offset, ":");
+		uint64_t partition;
+
+		if (offset == NULL ||
+		    ctl_units_parse_u64(name, DP_LOG_PARTITIONS_MAX - 1, &partition) != QR_OK ||
+		    ret_offsets[partition] != UINT64_MAX ||
+		    ctl_units_parse_u64(offset, INT64_MAX, &ret_offsets[partition]) != QR_OK)
+			return false;
+	}
+	return true;
+}
+
+bool ctl_records_query_offsets(const struct ctl_http_call *call, const char *name,
+			       uint64_t **offsets)
+{
+	const char *text = ctl_http_query(call->request, name);
+	bool is_valid;
+	char *copy;
+
+	if (text == NULL)
+		return true;
+	copy = ctl_heap_print("%s", text);
+	*offsets = ctl_heap_take(DP_LOG_PARTITIONS_MAX, sizeof(**offsets));
+	is_valid = parse_offsets(copy, *offsets);
+	free(copy);
+	return is_valid ||
+	       ctl_records_refuse_argument(call,
+					   "'%s' in the query is '%.64s': give PARTITION:OFFSET "
+					   "once for each partition, such as 0:15,1:40",
+					   name, text);
 }
