@@ -25,6 +25,7 @@ NDJSON = {"Content-Type": "application/x-ndjson"}
 BINARY = {"Content-Type": "application/octet-stream"}
 RECORD_MAX = 256 << 10
 ODD = "<img src=x onerror=alert(1)>注文\u2028שלום"
+ODD_SHOWN = ODD.replace("\u2028", "\\u2028")
 
 
 class Log:
@@ -246,6 +247,33 @@ def pages(site):
     first = log.get({"Accept": "*/*"}, last=2, limit=1)
     equal((first.body, first.headers["Quorate-More"]), (f"{new[2]}\n".encode(), "true"), "lines")
     equal(log.values(**{"from": first.headers["Quorate-Next"]}), new[3:], "after the lines")
+
+
+def backwards(site):
+    """'before' ends a page at a position, and 'last' counts back from there."""
+    log = Log(site, "backwards", 3)
+    for turn in range(6):
+        log.add(b"\n".join(b"%d:%d" % (n % 7, turn * 20 + n) for n in range(20)), key_separator=":")
+    whole = log.get().json["records"]
+    ends, seen = {}, []
+    for _ in range(18):
+        before = ",".join(f"{partition}:{offset}" for partition, offset in ends.items())
+        page = log.get(last=7, **{"before": before} if ends else {}).json
+        equal(page["more"], False, f"more before {before}")
+        ends = dict(pair.split(":") for pair in page["next"].split("@")[0].split(","))
+        ends.update((str(one["partition"]), one["offset"]) for one in reversed(page["records"]))
+        seen = page["records"] + seen
+    equal(seen, whole, "the pages from the end to the start")
+    early = [one for one in whole if one["offset"] < (2, 0, 10 ** 9)[one["partition"]]]
+    equal(log.get(before="1:0,0:2").json["records"], early, "a partition that is not named has no bound")
+    equal(log.get(before="0:2,1:0,2:999", last=2, key=early[0]["key"]).json["records"],
+          [one for one in early if one["key"] == early[0]["key"]][-2:], "with a key, and an offset beyond the end")
+    first = log.get(limit=1, **{"from": "start"}).json  # its consumer has no bound, and must not serve the next page
+    page = log.get(before="0:0,1:0,2:0", **{"from": first["next"]}).json
+    equal((page["records"], page["more"]), ([], False), "a start after the bound")
+    for query in [{"before": text} for text in ("", "5", "0:", ":1", "0:1,", "0:1,0:2", "1024:0", "0:-1", "0:1@7")] + [
+            {"before": "0:1", "wait": 1}, {"before": "0:1", "group": "g"}]:
+        equal(log.get(**query).problem, "bad-argument", f"{query}")
 
 
 def sequels(site):
@@ -525,7 +553,7 @@ def on_the_page(site):
         browser.wait("document.querySelector('[data-key=shop] a') !== null", "the log's row")
         browser.click("[data-key=shop] a")
         text = rows(100)
-        equal((text.count(ODD), "base64 /w==" in text), (3, True), "odd records")
+        equal((text.count(ODD_SHOWN), "hex ff" in text), (3, True), "odd records")
         check(browser.run("return document.getElementById('records-box').scrollTop > 0"), "the newest are out of sight")
         equal(browser.run("return document.querySelectorAll('#log-part img').length"), 0, "elements made of a record")
         browser.wait("document.getElementById('log-offsets').innerText.includes('602 records in 3 partitions')", "counts")
@@ -548,13 +576,13 @@ def on_the_page(site):
         browser.click("#records-more")
         equal(rows(120).count('"u3"'), 120, "records of the key")
         search(contains=ODD[1:])
-        check(ODD in rows(1), "the record with that value")
+        check(ODD_SHOWN in rows(1), "the record with that value")
         search(since="2200-01-01T00:00")
-        browser.wait("document.getElementById('records-state').innerText.startsWith('0 records')", "no record")
+        browser.wait("document.getElementById('records-state').querySelector('p').innerText.startsWith('0 records')", "no record")
         search(since="2001-01-01T00:00")
-        check(ODD not in rows(100), "the newest records instead of the oldest")
+        check(ODD_SHOWN not in rows(100), "the newest records instead of the oldest")
         browser.click("#records-search [type=reset]")
-        browser.wait("document.getElementById('records').innerText.includes('base64')", "the newest records")
+        browser.wait("document.getElementById('records').innerText.includes('hex ff')", "the newest records")
         browser.click("#records-live")
         log.add(b"just now")
         check(rows(101).rstrip().endswith("just now"), "the tail")
@@ -591,6 +619,6 @@ def outage(site):
 
 
 if __name__ == "__main__":
-    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, sequels, long_sequels, group_sequels, sticky, conditions,
-             idempotency, created_again, waiting, groups,
+    tap.run([curl, bodies, encodings, shippers, compressed, client_secret, refusals, pages, backwards, sequels, long_sequels, group_sequels,
+             sticky, conditions, idempotency, created_again, waiting, groups,
              groups_from_the_end, more_partitions, lost_right, strangers, bounds, on_the_page, outage], lambda: callers.site("both"))

@@ -52,7 +52,8 @@ export const one = panel('group', () => pathOf(route), ({log, group, members, la
 	kafka_members && [h('h2', {}, 'Members'), memberTable(kafka_members), h('h2', {}, 'Partitions')],
 	table({label: 'Partitions', keyOf: row => String(row.partition), columns: [
 		{name: 'partition', title: 'Partition', value: row => `partition ${row.partition}`},
-		{name: 'member', title: 'Member', value: row => holderOf(row, kafka_members)}, figure('offset', 'Offset'), ...LAG,
+		{name: 'member', title: 'Member', value: row => holderOf(row, kafka_members)},
+		figure('offset', 'Offset', row => link({log, partition: String(row.partition), offset: String(row.offset)}, whole(row.offset))), ...LAG,
 	]}, partitions)]);
 
 /* ---- the reset ---- */

@@ -5,7 +5,9 @@ ctl_embed = find_program('embed')
 ctl_web_files = files(
   'access.js',
   'api.js',
+  'append.js',
   'audit.js',
+  'bytes.js',
   'charts.js',
   'coordination.js',
   'dialog.js',
@@ -24,6 +26,7 @@ ctl_web_files = files(
   'page.js',
   'panel.js',
   'quorum.js',
+  'record.js',
   'records.css',
   'records.js',
   'route.js',

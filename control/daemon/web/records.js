@@ -1,91 +1,154 @@
 /*
- * One log, opened by the address #log=NAME: its counts, its offsets, and its records, oldest first.
- * A record's bytes only ever become text nodes.
+ * One log, opened by the address #log=NAME: its counts, its offsets, and a list of its records, oldest
+ * first. The list is a window without gaps, which grows at either end. It keeps only previews.
  */
 import {get, logPath, Problem} from './api.js';
+import {appendForm} from './append.js';
+import {bytesOf, inline} from './bytes.js';
+import {open as openDialog} from './dialog.js';
 import {byId, fill, h, kept} from './dom.js';
+import * as viewer from './record.js';
 import {amend, route} from './route.js';
 import {isLoggedIn} from './session.js';
-import {bytes, many, sentence, whole} from './units.js';
+import {bytes, many, whole} from './units.js';
 
 const PAGE = 100;
 const SHOWN = 500;
-const LETTERS = 2000; // of one value
+const STEP_BYTES = 8 << 20; // about as much is fetched for Newest or Older
+const HEADERS = 4; // in a row
 const WAIT_S = 5;
 const BREATH_MS = 250; // between two requests of a live tail
 const RETRY_MS = 2000;
+const TEXT_FIELDS = ['key', 'contains', 'partition', 'offset'];
 
 let log = '';
 let refused = ''; // the log whose counts the daemon has refused
-let list = null; // of the current search: {query, records, next, more, problem, isBusy, hasSkipped}
+let is_missing = false; // the log does not exist, which the view says
+let list = null; // of the current search: {query, rows, next, more, hasOlder, problem, isBusy, isDenied, hasSkipped}
 
 const pause = ms => new Promise(done => setTimeout(done, ms));
-const path = () => logPath(log);
+const given = values => Object.fromEntries(Object.entries(values).filter(([, value]) => value));
 const isLive = () => byId('records-live').checked;
-const isSearch = ({query}) => Object.keys(query).length > 0;
+const isNewest = ({query}) => Object.keys(query).every(name => name === 'partition');
 
-/* ---- records ---- */
+/* ---- drawing ---- */
 
-/* Bytes that came as text, or else in base64. */
-function content(text, coded) {
-	const all = text ?? coded;
+function rowOf(record) {
+	const {partition, offset, append_time} = record;
+	const element = h('tr', {},
+		h('td', {class: 'quiet'}, append_time && viewer.timeOf(append_time)),
+		h('td', {class: 'figure'}, String(partition)),
+		h('td', {class: 'figure'}, viewer.recordLink(log, record, String(offset))),
+		h('td', {class: 'key'}, viewer.keyOf(record)),
+		h('td', {class: 'value'}, inline(bytesOf(record.data, record.base64)),
+		  record.timestamp && h('small', {}, 'timestamp ', viewer.timeOf(record.timestamp)),
+		  viewer.headersOf(record, 'small', HEADERS)));
 
-	return all !== undefined && [text === undefined && h('span', {class: 'quiet'}, 'base64 '),
-				     h('bdi', {}, all.slice(0, LETTERS)),
-				     all.length > LETTERS && h('span', {class: 'quiet'}, ` … and ${whole(all.length - LETTERS)} more characters`)];
-}
-
-function timeOf(text) {
-	const when = new Date(text);
-
-	return h('time', {datetime: text, title: text},
-		 `${when.toLocaleString('sv')}.${String(when.getMilliseconds()).padStart(3, '0')}`);
-}
-
-function row(record) {
-	return h('tr', {},
-		 h('td', {class: 'quiet'}, record.append_time && timeOf(record.append_time)),
-		 h('td', {class: 'figure'}, String(record.partition)),
-		 h('td', {class: 'figure'}, String(record.offset)),
-		 h('td', {class: 'key'}, content(record.key, record.key_base64)),
-		 h('td', {class: 'value'}, content(record.data, record.base64),
-		   record.timestamp && h('small', {}, 'timestamp ', timeOf(record.timestamp)),
-		   record.headers?.map(one => h('small', {}, content(one.name, one.name_base64), ': ', content(one.value, one.value_base64)))));
+	return {partition, offset, element, stamp: append_time ?? ''};
 }
 
 function state() {
-	if (list.problem)
-		return h('p', {class: 'problem'}, sentence(list.problem.message), ' ', list.problem.next && h('b', {}, sentence(list.problem.next)));
-	if (list.next === null)
-		return h('p', {class: 'quiet'}, 'Reading…');
-	const words = [`${many(list.records.length, 'record')} shown.`,
-		       list.hasSkipped && 'Records come faster than the page reads them, so it skips to the newest.',
-		       isLive() ? 'Waiting for new ones.' : list.more && 'The log continues.'];
+	const {problem, query, rows, more, hasOlder, hasSkipped} = list;
+	const button = (id, text) => h('button', {type: 'button', id, 'data-key': id}, text);
 
-	return [h('p', {class: 'quiet'}, words.filter(Boolean).join(' ')),
-		list.more && !isLive() && h('button', {type: 'button', id: 'records-more'}, 'Read on')];
+	if (list.next === null && !problem)
+		return h('p', {class: 'quiet'}, 'Reading…');
+	const words = [`${many(rows.length, 'record')} shown.`,
+		       query.offset && rows[0]?.offset > Number(query.offset) && `No record has offset ${query.offset}, so the list begins at the next one.`,
+		       hasSkipped && 'Records come faster than the page reads them, so it skips to the newest.',
+		       isLive() ? 'Waiting for new ones.' : more && 'The log continues.'];
+
+	return [hasOlder && button('records-older', 'Older'), more && !isLive() && button('records-more', 'Newer'),
+		problem ? h('p', {class: 'problem'}, viewer.reasonOf(problem, query)) : h('p', {class: 'quiet'}, words.filter(Boolean).join(' '))];
 }
 
 /* The box follows new records only while it is scrolled to its end. */
 function show() {
 	const box = byId('records-box');
-	const follows = (isLive() || !isSearch(list)) && box.scrollHeight - box.scrollTop - box.clientHeight < 8;
+	const follows = (isLive() || isNewest(list)) && box.scrollHeight - box.scrollTop - box.clientHeight < 8;
 
-	fill(byId('records'), list.records.map(record => kept(`r${record.partition}-${record.offset}`, record.append_time ?? '', () => row(record))));
-	fill(byId('records-state'), state());
+	byId('log-contents').hidden = is_missing;
+	fill(byId('records'), list.rows.map(row => kept(`r${viewer.placeOf(row)}`, row.stamp, () => row.element)));
+	fill(byId('records-state'), !is_missing && state());
 	if (follows)
 		box.scrollTop = box.scrollHeight;
 }
 
-async function readPage(mine) {
-	const skips = mine.more && !isSearch(mine) && isLive();
-	const {since, ...filter} = mine.query;
-	const first = since ? {since} : !isSearch(mine) && {last: PAGE};
-	const start = mine.next === null || skips ? first : {from: mine.next, deleted: 'skip', wait: isLive() ? WAIT_S : 0};
-	const page = await get(`${path()}/records?${new URLSearchParams({...filter, ...start, limit: isLive() ? SHOWN : PAGE})}`);
+/* ---- reading ---- */
 
-	Object.assign(mine, {records: [...skips ? [] : mine.records, ...page.records].slice(-SHOWN), next: page.next,
-			     more: page.more, hasSkipped: mine.hasSkipped || skips, problem: null});
+/* The position before these rows, which the position `next` follows. */
+function positionBefore(rows, next) {
+	const [offsets, id] = next.split('@');
+	const firsts = new Map(rows.toReversed().map(row => [String(row.partition), row.offset]));
+	const moved = offsets.split(',').map(pair => pair.split(':')).map(([partition, offset]) => `${partition}:${firsts.get(partition) ?? offset}`);
+
+	return {offsets: moved.join(','), id, isStart: moved.every(pair => pair.endsWith(':0'))};
+}
+
+function askPage({log: name, query: {key, contains, partition}}, more) {
+	return get(`${logPath(name)}/records?${new URLSearchParams(given({key, contains, partition, ...more}))}`);
+}
+
+/*
+ * The last records before a position, or before the log's end. A page ends after 1 MiB, so large
+ * records take several. If they would exceed STEP_BYTES, it starts again for fewer of them.
+ */
+async function readLast(mine, before, count = PAGE) {
+	let [rows, size_bytes, page] = [[], 0, null];
+
+	do {
+		try {
+			page = await askPage(mine, {...page ? {from: page.next, deleted: 'skip'} : {last: count}, before, limit: count - rows.length});
+		} catch (error) {
+			if (!page || error.code !== 'held-back')
+				throw error;
+			break; // only the records of an undecided transaction follow
+		}
+		rows = [...rows, ...page.records.map(rowOf)];
+		size_bytes += JSON.stringify(page.records).length;
+		const fitting = Math.max(1, Math.floor(STEP_BYTES * rows.length / size_bytes));
+
+		if (page.more && rows.length > 0 && rows.length < count && fitting < count * 0.75)
+			return readLast(mine, before, fitting);
+	} while (page.more && rows.length < count && mine === list);
+	return {rows, next: page.next, more: page.more, hasOlder: rows.length === count && !positionBefore(rows, page.next).isStart};
+}
+
+async function readNewer(mine) {
+	const {since, offset} = mine.query;
+	const is_first = mine.next === null;
+
+	if (isNewest(mine) && (is_first || (mine.more && isLive())))
+		return {...await readLast(mine), hasSkipped: !is_first};
+	const page = await askPage(mine, {...is_first ? {since, from: offset} : {from: mine.next, wait: isLive() && WAIT_S},
+					  deleted: 'skip', limit: isLive() ? SHOWN : PAGE});
+	const rows = [...mine.rows, ...page.records.map(rowOf)];
+	const hasOlder = is_first ? Boolean(since || offset) && !positionBefore(rows, page.next).isStart : mine.hasOlder || rows.length > SHOWN;
+
+	return {rows: rows.slice(-SHOWN), next: page.next, more: page.more, hasOlder};
+}
+
+async function readOlder(mine) {
+	const older = await readLast(mine, positionBefore(mine.rows, mine.next).offsets);
+	const rows = [...older.rows, ...mine.rows];
+	const {offsets, id} = positionBefore(rows.slice(SHOWN), mine.next);
+
+	return {rows: rows.slice(0, SHOWN), next: `${offsets}@${id}`, more: mine.more || rows.length > SHOWN, hasOlder: older.hasOlder};
+}
+
+/* Extend a list by `read`, and show it unless another search has replaced it. */
+async function extend(mine, read) {
+	try {
+		Object.assign(mine, await read(mine), {problem: null});
+	} catch (error) {
+		if (!(error instanceof Problem))
+			throw error;
+		mine.problem = error;
+	}
+	if (mine !== list)
+		return;
+	is_missing = mine.problem?.code === 'no-such-log';
+	show();
 }
 
 /* The next page, and further ones for as long as the tail is live and the search is the current one. */
@@ -94,45 +157,71 @@ async function readOn(mine) {
 		return;
 	mine.isBusy = true;
 	do {
-		try {
-			if (!document.hidden || mine.next === null)
-				await readPage(mine);
-		} catch (error) {
-			if (!(error instanceof Problem))
-				throw error;
-			mine.problem = error;
-		}
-		if (mine === list)
-			show();
+		if (!document.hidden || mine.next === null)
+			await extend(mine, readNewer);
 		if (isLive())
 			await pause(mine.problem ? RETRY_MS : BREATH_MS);
 	} while (mine === list && isLive() && !(mine.problem?.status >= 400 && mine.problem.status < 429));
 	mine.isBusy = false;
 }
 
-/* The page asks beforehand, and so leaves no refusal in the audit log. A failure shows at the next request. */
-async function mayRead() {
-	return !isLoggedIn() || (await get(`/v1/can-i?verb=read&log=${encodeURIComponent(log)}`).catch(() => null))?.allowed !== false;
+/* A copy of the list replaces it, so that a read which is still waiting changes nothing. */
+async function showOlder() {
+	const mine = list = {...list, isBusy: true, hasSkipped: false};
+	const [first] = mine.rows, box = byId('records-box');
+
+	byId('records-live').checked = false;
+	await extend(mine, readOlder);
+	mine.isBusy = false;
+	if (mine === list && first) // the row that was first becomes the last in sight
+		box.scrollTop += first.element.getBoundingClientRect().bottom - box.getBoundingClientRect().bottom;
+	if (mine === list && isLive())
+		readOn(mine);
 }
 
+/* The page asks beforehand, and so leaves no refusal in the audit log. After a failure, the result is undefined. */
+async function isAllowed(verb) {
+	return !isLoggedIn() || (await get(`/v1/can-i?verb=${verb}&log=${encodeURIComponent(log)}`).catch(() => null))?.allowed;
+}
+
+/* Start a list for what the fields hold. Returns it after its first page, unless the tail is live. */
 async function search() {
 	const fields = byId('records-search').elements;
-	const query = {key: fields.key.value, contains: fields.contains.value, since: new Date(fields.since.value).toJSON()};
-	const mine = list = {
-		query: Object.fromEntries(Object.entries(query).filter(([, value]) => value)),
-		records: [], next: null, more: false, problem: null,
-	};
+
+	if (fields.offset.value) {
+		fields.partition.value ||= '0';
+		fields.since.value = '';
+	}
+	const query = {...Object.fromEntries(TEXT_FIELDS.map(name => [name, fields[name].value])), since: new Date(fields.since.value).toJSON()};
+	const mine = list = {log, query: given(query), rows: [], next: null, more: false, problem: null, isBusy: true};
 
 	amend(query);
 	show();
-	mine.isDenied = !await mayRead();
+	const [may_read, may_append] = await Promise.all(['read', 'append'].map(isAllowed));
+
 	if (mine !== list)
-		return;
+		return mine;
+	Object.assign(mine, {isBusy: false, isDenied: may_read === false});
+	byId('records-append').hidden = !may_append;
 	if (mine.isDenied) {
 		mine.problem = new Problem({detail: 'your roles do not allow reading the records of this log', next: 'ask an administrator for one that does'});
 		show();
+	} else if (route.record) {
+		viewer.open(log, route.record);
 	}
 	await readOn(mine);
+	if (mine === list && !isLoggedIn() && [401, 403].includes(mine.problem?.status)) // an open cluster serves only its own machine
+		byId('records-append').hidden = true;
+	return mine;
+}
+
+function showAppended(name, place) {
+	if (name !== log)
+		return;
+	const where = place && `partition ${place.partition}, offset ${place.offset}`;
+
+	byId('records-search').reset();
+	fill(byId('records-appended'), 'The record was appended', where && [' at ', list.isDenied ? where : viewer.recordLink(log, place, where)], '.');
 }
 
 /* ---- counts and offsets ---- */
@@ -158,46 +247,63 @@ export async function look() {
 	if (!name || name === refused)
 		return null;
 	try {
-		const found = await get(path());
+		const found = await get(logPath(name));
 
-		if (name === log)
+		if (name === log) {
 			fill(byId('log-offsets'), offsets(found));
+			if (is_missing && !list.isBusy) { // it may have been created again
+				is_missing = !list.isDenied;
+				search();
+			}
+		}
 		return found;
 	} catch (error) {
 		if (!(error instanceof Problem))
 			throw error;
 		if (error.status === 403)
 			refused = name;
+		if (error.status === 404 && name === log) {
+			[is_missing, list] = [true, {...list, rows: [], isBusy: false}];
+			fill(byId('log-offsets'));
+			viewer.close();
+			show();
+		}
 		return null;
 	}
 }
 
 /* ---- opening ---- */
 
-/** Show a log's records, with the search that the address names. An empty name stops all reading. */
+/** Show a log's records, with the search and the record that the address names. An empty name stops all reading. */
 export function open(name) {
-	const {key, contains, since} = byId('records-search').elements;
+	const fields = byId('records-search').elements;
 
-	[log, list, refused] = [name, null, ''];
+	[log, list, refused, is_missing] = [name, null, '', false];
 	byId('log-contents').hidden = !log;
+	byId('records-append').hidden = true;
 	fill(byId('log-offsets'));
+	fill(byId('records-appended'));
+	viewer.close();
 	if (!log)
 		return;
-	key.value = route.key ?? '';
-	contains.value = route.contains ?? '';
-	since.value = Date.parse(route.since) ? new Date(route.since).toLocaleString('sv') : '';
+	for (const field of TEXT_FIELDS)
+		fields[field].value = route[field] ?? '';
+	fields.since.value = Date.parse(route.since) ? new Date(route.since).toLocaleString('sv') : '';
 	byId('records-live').checked = false;
-	search();
+	search().then(mine => mine === list && mine.query.offset && byId('records-head').scrollIntoView());
 }
 
 function frame() {
 	const field = (title, attributes) => h('label', {class: 'field'}, h('span', {}, title), h('input', attributes));
 	const text = name => ({type: 'search', name, spellcheck: 'false', autocomplete: 'off'});
+	const number = (name, placeholder) => ({name, placeholder, inputmode: 'numeric', pattern: '[0-9]*', title: 'A whole number', autocomplete: 'off'});
 	const column = title => h('th', {scope: 'col', class: ['Partition', 'Offset'].includes(title) && 'figure'}, title);
 
-	return [h('h2', {}, 'Records'),
+	return [h('div', {id: 'records-head', class: 'head'}, h('h2', {}, 'Records'), h('p', {id: 'records-appended', role: 'status'}),
+		  h('button', {type: 'button', id: 'records-append', hidden: true}, 'Append a record…')),
 		h('form', {id: 'records-search', role: 'search', 'aria-label': 'Records'},
 		  field('Key', text('key')), field('Value contains', text('contains')),
+		  field('Partition', number('partition', 'all')), field('From offset', number('offset')),
 		  field('Appended since', {type: 'datetime-local', name: 'since', step: 1}),
 		  h('div', {class: 'buttons'}, h('button', {class: 'primary'}, 'Search'), h('button', {type: 'reset'}, 'Newest')),
 		  h('label', {class: 'check'}, h('input', {type: 'checkbox', id: 'records-live'}), ' Live tail')),
@@ -206,16 +312,36 @@ function frame() {
 		h('div', {id: 'records-state', role: 'status'})];
 }
 
+const BUTTONS = {
+	'records-more': () => readOn(list),
+	'records-older': showOlder,
+	'records-append': name => openDialog(appendForm(name, place => showAppended(name, place))),
+};
+
+/* A click anywhere in a row opens its record, unless it selects text or asks for a new tab. */
+function takeClick(click) {
+	const {target} = click;
+	const anchor = target.closest('[data-record]') ?? (getSelection().isCollapsed && target.closest('#records tr')?.querySelector('[data-record]'));
+
+	BUTTONS[target.id]?.(log);
+	if (anchor && !(click.ctrlKey || click.metaKey || click.shiftKey)) {
+		click.preventDefault();
+		viewer.open(log, anchor.dataset.record);
+	}
+}
+
 export function begin() {
 	fill(byId('records-part'), frame());
 	const form = byId('records-search');
 
-	document.addEventListener('click', ({target}) => target.id === 'records-more' && readOn(list));
+	viewer.begin();
+	byId('records-part').addEventListener('click', takeClick);
 	form.addEventListener('submit', submit => {
 		submit.preventDefault();
 		search();
 	});
 	form.addEventListener('reset', () => setTimeout(() => log && search())); // the fields change after the event
+	form.elements.since.addEventListener('input', () => (form.elements.offset.value = '')); // a list has one start
 	byId('records-live').addEventListener('change', () => {
 		show();
 		if (isLive())
