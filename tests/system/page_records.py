@@ -18,6 +18,7 @@ from login import type_password
 from page import CONTRAST, look
 from provider import PASSWORD
 from tap import check, equal
+from transaction_cli import held
 
 PLACES = "[...document.querySelectorAll('#records [data-record]')].map(one => one.dataset.record)"
 LOSE_AN_ANSWER = """
@@ -54,9 +55,7 @@ def load(site, address):
 def listed(browser, places):
     """Wait until the list has exactly these records."""
     wanted = [f"{partition}:{offset}" for partition, offset in places]
-    with contextlib.suppress(Exception):
-        wait_for(lambda: browser.run(f"return {PLACES}") == wanted, 60, "the list")
-    equal(browser.run(f"return {PLACES}"), wanted, "the list")
+    wait_for(lambda: browser.run(f"return {PLACES}") == wanted, 60, f"{len(wanted)} records from {wanted[0]} to {wanted[-1]}")
 
 
 def places_in(log, **query):
@@ -196,8 +195,7 @@ def whole_records(site):
     look(browser, "1,000,000 bytes", "#record .head p")
     check(bytes.fromhex("".join(line[7:54] for line in value_as(browser).splitlines())) == noise, "the bytes in hex")
     check(downloaded(site, "download", "whole-0-2.bin") == noise, "the download")
-    if os.environ.get("QUORATE_SCREENSHOTS"):
-        is_legible(browser, "hex")
+    is_legible(browser, "hex")
     load(site, "log=whole&record=0:3")
     look(browser, "shows the first 2.MiB", "#record .head p")
     check(downloaded(site, "download", "whole-0-3.txt") == b"x" * (3 << 20), "the download of what is not all shown")
@@ -245,6 +243,31 @@ def paging(site):
     browser.click("#records-older")
     listed(browser, places_in(log, key="u3"))
     equal(browser.messages(), [], "the console")
+
+
+def gaps(site):
+    """the list pages across compacted and aborted records, and ends before an undecided transaction"""
+    log = Log(site, "gaps", 2)
+    for turn in range(3):
+        log.add(b"\n".join(b"%d:x" % (n if n % 2 else turn * 100 + n) for n in range(100)), key_separator=":")
+    site.nodes.quorate("log", "alter", "gaps", "--compaction", "on", "--compact-every", "1s", "--yes")
+    wait_for(lambda: len(places_in(log)) == 200, 120, "compaction")
+    places = places_in(log)
+    browser = load(site, "log=gaps")
+    listed(browser, places[100:])
+    browser.click("#records-older")
+    listed(browser, places)
+    log = Log(site, "held")
+    log.add(b"x\n" * 3)
+    with held(site, "held") as (process, _):
+        listed(load(site, "log=held"), [(0, 0), (0, 1), (0, 2)])
+        process.terminate()
+        process.wait(60)
+    (_, first, _), = log.add(b"x\n" * 100)
+    later = [(0, first + number) for number in range(100)]
+    listed(load(site, "log=held"), later)
+    browser.click("#records-older")
+    listed(browser, [(0, 0), (0, 1), (0, 2), *later])
 
 
 def positions(site):
@@ -337,4 +360,4 @@ def rights(site):
 
 
 if __name__ == "__main__":
-    tap.run([what_is_stored, formatted_json, whole_records, newest, paging, positions, appending, deleted, rights], stage)
+    tap.run([what_is_stored, formatted_json, whole_records, newest, paging, gaps, positions, appending, deleted, rights], stage)

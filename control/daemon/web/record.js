@@ -10,6 +10,7 @@ import {many, sentence, size} from './units.js';
 const SHOWN_BYTES = 2 << 20; // of a value or a key; a download has all
 const HEADER_BYTES = 16 << 10;
 const HEADERS = 200;
+const BLOCK_CHARACTERS = 16 << 10;
 const FORMATS = {text: 'Text', json: 'JSON', hex: 'Hex'};
 
 const dialog = h('dialog', {id: 'record', 'aria-labelledby': 'record-title'});
@@ -60,12 +61,26 @@ function facts(record) {
 /* A clipboard holds text, and some end it at a NUL. So other bytes are copied in hex. */
 const copiedFormat = ({record, format}) => record.data === undefined || record.data.includes('\0') ? 'hex' : format;
 
+/* Cut long texts into blocks after a line feed. The browser lays out only the blocks that are in sight. */
+function blocksOf(parts) {
+	const blocks = [h('div')];
+
+	for (let part of parts) {
+		for (let end; (end = part.indexOf?.('\n', BLOCK_CHARACTERS) + 1) > 0; part = part.slice(end)) {
+			blocks.at(-1).append(part.slice(0, end));
+			blocks.push(h('div', {class: 'later'}));
+		}
+		blocks.at(-1).append(part);
+	}
+	return blocks;
+}
+
 function showValue() {
 	const {value, text, json, format} = shown;
-	const content = format === 'hex' ? hexDump(value.subarray(0, SHOWN_BYTES), dialog.clientWidth < 680 ? 8 : 16)
+	const content = format === 'hex' ? [hexDump(value.subarray(0, SHOWN_BYTES), dialog.clientWidth < 680 ? 8 : 16)]
 					 : visible(format === 'json' ? json : text, true);
 
-	byId('record-value').replaceChildren(h('pre', {class: `stored ${format}`}, content));
+	byId('record-value').replaceChildren(h('div', {class: `stored ${format}`}, blocksOf(content)));
 	byId('record-value').scrollTo(0, 0);
 	fill(byId('record-copy'), `Copy ${{text: 'text', json: 'JSON', hex: 'hex'}[copiedFormat(shown)]}`);
 	fill(byId('record-said'));
