@@ -38,7 +38,8 @@ bool ctl_records_refuse_argument(const struct ctl_http_call *call, const char *f
 /** The time in ?name=, if there is one; else `moment` stays. */
 bool ctl_records_query_moment(const struct ctl_http_call *call, const char *name, qr_ns *moment);
 /**
- * Read a list such as "0:15,1:40", if the query has it, into an array with an offset for each possible partition; UINT64_MAX: not in the list. Free the array, also after a refusal.
+ * Read a list such as "0:15,1:40", if the query has it, into an array with an offset for each
+ * possible partition; UINT64_MAX: not in the list. Free the array, also after a refusal.
  */
 bool ctl_records_query_offsets(const struct ctl_http_call *call, const char *name,
 			       uint64_t **offsets);
