@@ -698,6 +698,7 @@ def machines_end_on_a_failure(world, one, two):
   """a failure in apply ends only that instance, and a log of one partition is refused"""
   one.open_machine("failing", "one", candidate=False)
   two.open_machine("failing", "two")
+  two.submit("get k")  # A command that fails before this instance has joined would be skipped.
   for call in (lambda: one.submit("fail one"), lambda: one("await-end", LONG), lambda: one.submit("get k"), lambda: one.read("k")):
     with refused(None, in_doubt=None):
       call()
