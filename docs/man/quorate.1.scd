@@ -455,7 +455,7 @@ Many commands have these options:
 
 *member add* _LOG[/PARTITION] NODE..._ [*--partition*] [*--dry-run*] [*--yes*] [*--no-wait*]
 	Add nodes to a log. A node joins as a learner, which receives everything and does not count, and becomes a voter when it has been filled and has kept up. Where control daemons run, a log takes any node of the cluster; without them it takes the nodes in 'replicas' or 'standby' of its section. If you repeat it, the command continues where it was interrupted.
-	- *--force*=_NODE_: make the change without a quorum, or with a node that does not answer or lacks room: NODE is the one added or removed; can be repeated
+	- *--force*=_NODE_: begin the change although the voters that answer would be no quorum, or a node does not answer or lacks room: NODE is the one added or removed; can be repeated
 	- *--kept-up*=_TIME_: how long it has to keep up before it votes, such as 10 or 500ms; default 3
 	- *--learner*: it stays a learner
 

@@ -196,8 +196,8 @@ static void check(void *context, const struct argp_state *state)
 
 static const struct ctl_usage_item force[] = {
 	{"force", QR_OPTION_COLLECTS, "NODE",
-	 "make the change without a quorum, or with a node that does not answer or lacks room: "
-	 "NODE is the one added or removed; can be repeated",
+	 "begin the change although the voters that answer would be no quorum, or a node does not "
+	 "answer or lacks room: NODE is the one added or removed; can be repeated",
 	 CTL_AT_OWN(change.force), read_forced},
 	{0},
 };
