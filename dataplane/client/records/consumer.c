@@ -177,9 +177,10 @@ void dp_consumer_retry(struct quorate_consumer *consumer)
 		struct dp_source *source = &consumer->sources[i];
 
 		/* The outage's error may have hidden one that cannot pass. */
-		if (source->at.error != QUORATE_OK)
+		if (source->at.error != QUORATE_OK) {
 			(dp_error_may_pass(source->at.error) ? dp_source_read_again
 							     : dp_source_review)(source);
+		}
 	}
 	consumer->due_ns = 0;
 }
