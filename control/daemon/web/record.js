@@ -173,7 +173,7 @@ export async function open(log, place) {
 	const mine = shown = {route, log, place};
 
 	amend({record: place});
-	dialog.replaceChildren(h('div', {class: 'head'}, h('h2', {id: 'record-title'}, `${log}, partition ${partition}, offset ${offset}`), button('close', 'Close')),
+	dialog.replaceChildren(h('div', {class: 'head'}, h('h2', {id: 'record-title'}, `${log}, partition\u00a0${partition}, offset\u00a0${offset}`), button('close', 'Close')),
 			       h('div', {id: 'record-body'}, h('p', {class: 'quiet'}, 'Reading…')));
 	if (!dialog.open)
 		dialog.showModal();
