@@ -271,4 +271,5 @@ def outputs(site):
 
 
 if __name__ == "__main__":
-  tap.run([failed_commands, crashes, strangers, other_programs, wrong_skips, bad_saves, halts, versions, majorities, snapshots, audits, undone_outputs, outputs], callers.site)
+  tap.run([failed_commands, crashes, strangers, other_programs, wrong_skips, bad_saves, halts, versions, majorities, snapshots, audits,
+           undone_outputs, outputs], callers.site)

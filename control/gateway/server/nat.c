@@ -37,9 +37,11 @@ static struct qr_ip read_ipv6_address(const char digits[33])
 {
 	struct qr_ip ip;
 
-	for (size_t b = 0; b < sizeof(ip.bytes); b++)
-		ip.bytes[b] =
-			(uint8_t)strtoul((char[]){digits[2 * b], digits[2 * b + 1], 0}, NULL, 16);
+	for (size_t b = 0; b < sizeof(ip.bytes); b++) {
+		const char pair[] = {digits[2 * b], digits[2 * b + 1], '\0'};
+
+		ip.bytes[b] = (uint8_t)strtoul(pair, NULL, 16);
+	}
 	return ip;
 }
 

@@ -125,14 +125,15 @@ static int lower_case(char letter)
 
 bool dp_rules_is_other_program(const struct dp_rules *rules, const char *program)
 {
+	const char *rest; /* of the longer name */
 	size_t at = 0;
 
 	while (program[at] != '\0' && lower_case(program[at]) == lower_case(rules->program[at]))
 		at++;
-	if (program[at] == '\0' || rules->program[at] == '\0')
-		return at != 0 && program[at] != rules->program[at] && program[at] != '.' &&
-		       rules->program[at] != '.';
-	return true;
+	if (program[at] != '\0' && rules->program[at] != '\0')
+		return true;
+	rest = program[at] != '\0' ? program + at : rules->program + at;
+	return at != 0 && rest[0] != '\0' && rest[0] != '.';
 }
 
 static void join(struct dp_rules *rules, qr_offset offset, uint64_t id,

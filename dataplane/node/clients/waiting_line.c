@@ -48,9 +48,10 @@ qr_ns dp_waiting_line_delay_ns(const struct dp_core *core, const struct dp_tail 
 	const struct dp_waiting_place *places = core->clients.line.places;
 	qr_ns delay_ns = 0;
 
-	for (uint32_t p = find(core, tail); p > 0; p--)
-		delay_ns +=
-			is_waiting(core, &places[p - 1], tail->group) ? places[p - 1].turn_ns : 0;
+	for (uint32_t p = find(core, tail); p > 0; p--) {
+		if (is_waiting(core, &places[p - 1], tail->group))
+			delay_ns += places[p - 1].turn_ns;
+	}
 	return delay_ns;
 }
 

@@ -111,8 +111,9 @@ class Pump:
     self._stopping = False
     self._failure: Exception | None = None
     self._garbage: collections.deque[Handle] = collections.deque()
-    self._bell = os.eventfd(0, os.EFD_CLOEXEC | os.EFD_NONBLOCK)  # quorate_background_wake needs the lock, which finalizers must not take
-    weakref.finalize(self, os.close, self._bell).atexit = False  # not sooner: a finalizer may ring at any time
+    self._bell, self._rope = os.pipe2(os.O_CLOEXEC | os.O_NONBLOCK)  # quorate_background_wake needs the lock, which finalizers must not take
+    for end in (self._bell, self._rope):
+      weakref.finalize(self, os.close, end).atexit = False  # not sooner: a finalizer may ring at any time
     _pumps.add(self)
     self._thread = threading.Thread(target=self._run, args=(settings, threading.get_native_id()), name="quorate", daemon=True)
     self._thread.start()
@@ -222,7 +223,8 @@ class Pump:
       raise UsageError(REENTRY)
 
   def _ring(self) -> None:
-    os.eventfd_write(self._bell, 1)
+    with contextlib.suppress(BlockingIOError):  # a full pipe wakes the thread too
+      os.write(self._rope, b"!")
 
   def _wake_callers(self) -> None:
     while self._waiters:
@@ -248,7 +250,7 @@ class Pump:
           wait_ms = self._turn()
           # A greenlet continues in the child of a fork, and must not take the parent's wake-up.
           if bell in sleeper.select(None if wait_ms < 0 else wait_ms / 1000) and not self._stopping:
-            os.eventfd_read(self._bell)
+            os.read(self._bell, 4096)
     except Exception as failure:  # the callers raise it
       self._failure = failure
     with self._lock:
