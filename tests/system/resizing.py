@@ -88,7 +88,7 @@ def growth(daemons):
     said = nodes.quorate("log", "alter", "orders", "--partitions", "3", "--retention-age", "7d", "--yes").stdout.decode()
     check("now has 3 partitions instead of 1" in said and "keys move" in said and "at least 7" in said, said)
     said = nodes.quorate("log", "alter", "orders", "--retention-bytes", "10G", "--yes").stdout.decode()
-    check("at least 10.0 GiB or the last 7d00h, whichever is less" in said, said)
+    check("at least 10 GiB or the last 7d, whichever is less" in said, said)
     wait_for_data(lambda: reaches(1) and reaches(2), 30, "records in the added partitions")
     writer.communicate(timeout=30)
     equal(writer.returncode, 0, "exit status of the writer")

@@ -1,11 +1,14 @@
 /*
  * `quorate log list`, `describe` and `settings`: the commands that show logs.
  */
+#include "control/cli/cluster/log.h"
+
 #include "control/cli/api/api.h"
 #include "control/cli/cluster/member.h"
 #include "control/cli/command.h"
 #include "control/cli/records/connection.h"
 #include "control/cli/terminal/rows.h"
+#include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/cluster/holder.h"
 #include "control/shared/cluster/rules.h"
@@ -14,6 +17,7 @@
 #include <string.h>
 
 #define HOLDER_TIMEOUT_NS 2000000000ull
+#define SETTINGS_TIMEOUT_NS 1000000000ull
 
 static const char list_doc[] = "List the logs of the cluster."
 			       "\v"
@@ -23,6 +27,8 @@ static const char list_doc[] = "List the logs of the cluster."
 
 static const char describe_doc[] =
 	"Show the partitions of a log: their leaders, and the offsets that they hold.\v"
+	"SIZE is rounded to three digits; -o json has the bytes. The retention is shown if a "
+	"control daemon answers.\n\n"
 	"Example:\n"
 	"  quorate log describe events";
 
@@ -356,6 +362,24 @@ static void print_holder(const json_t *holder)
 	}
 }
 
+/* Only the daemons report settings, and the command also works without them. */
+static void print_retention(const struct ctl_arguments *arguments)
+{
+	char *path = ctl_heap_print("/v1/logs/%s", ctl_api_quote(arguments->log.log).text);
+	json_t *log = arguments->log.log[0] != '_'
+			      ? ctl_api_peek(arguments->options, SETTINGS_TIMEOUT_NS, path)
+			      : NULL;
+
+	if (log != NULL) {
+		char *kept = ctl_log_retention_text(log);
+
+		printf("\nkeeps %s\n", kept);
+		free(kept);
+	}
+	json_decref(log);
+	free(path);
+}
+
 static enum ctl_exit describe(struct ctl_arguments *arguments)
 {
 	static const struct ctl_row_column columns[] = {
@@ -390,6 +414,7 @@ static enum ctl_exit describe(struct ctl_arguments *arguments)
 					    "partitions", rows),
 				  "partitions", options);
 		if (!options->json && !options->csv) {
+			print_retention(arguments);
 			print_rules(rows);
 			print_holder(holder);
 		}

@@ -1,6 +1,7 @@
 /*
  * `quorate log create|alter|delete`: changing logs while the cluster runs.
  */
+#include "control/cli/cluster/log.h"
 #include "control/cli/request.h"
 #include "control/cli/terminal/interrupt.h"
 #include "control/cli/terminal/rows.h"
@@ -291,12 +292,12 @@ static enum ctl_exit create(struct ctl_arguments *arguments)
 
 /* ---- alter, delete ---- */
 
-static char *retention_text(const json_t *log)
+char *ctl_log_retention_text(const json_t *log)
 {
 	json_int_t bytes = json_integer_value(json_object_get(log, "retention_bytes"));
 	json_int_t age_ms = json_integer_value(json_object_get(log, "retention_age_ms"));
-	struct ctl_text size = ctl_units_bytes((double)bytes);
-	struct ctl_text age = ctl_units_span((qr_ns)age_ms * 1000000);
+	struct ctl_text size = ctl_units_exact_bytes((uint64_t)bytes);
+	struct ctl_text age = ctl_units_exact_time((uint64_t)age_ms);
 	const char *compaction = ctl_json_word(log, "compaction");
 	const char *only = strcmp(compaction, "with-retention") == 0
 				   ? ", but only each key's newest record"
@@ -355,7 +356,7 @@ static void tell_of_record_limit(const struct ctl_arguments *arguments)
 		qr_record_limit(ctl_json_number(arguments->body, "record_max_bytes"), 0);
 
 	if (max_bytes != 0)
-		printf("largest record: %s\n", ctl_units_bytes(max_bytes).text);
+		printf("largest record: %s\n", ctl_units_exact_bytes(max_bytes).text);
 }
 
 static enum ctl_exit alter(struct ctl_arguments *arguments)
@@ -376,7 +377,7 @@ static enum ctl_exit alter(struct ctl_arguments *arguments)
 		result = ctl_request_send(arguments, &ctl_action_alter_log, &request, &log);
 	warn_of_moved_keys(arguments, log);
 	wait_for_rules(arguments, &log);
-	kept = retention_text(log);
+	kept = ctl_log_retention_text(log);
 	obstacle = wanted != 0 ? obstacle_of(log) : NULL;
 	if (result == CTL_EXIT_OK && !arguments->options->json) {
 		if (wanted != 0)

@@ -206,10 +206,9 @@ static void adapt_settings(struct restore *restore)
 		lift_retention(restore);
 	}
 	if (retains && settings->retention_bytes != 0) {
-		warn(restore,
-		     json_sprintf("RETENTION: each partition keeps only its newest %s, "
-				  "unless you restore with --no-retention",
-				  ctl_units_bytes((double)settings->retention_bytes).text));
+		warn(restore, json_sprintf("RETENTION: each partition keeps only its newest %s, "
+					   "unless you restore with --no-retention",
+					   ctl_units_exact_bytes(settings->retention_bytes).text));
 	}
 	if (count < restore->past.replicas) {
 		warn(restore,

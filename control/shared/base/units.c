@@ -37,20 +37,39 @@ struct ctl_text ctl_units_duration(qr_ns duration)
 	return scale((double)duration, 1000, (const char *[]){"ns", "µs", "ms", "s", NULL});
 }
 
+struct unit {
+	uint64_t factor;
+	const char *name;
+};
+
+/* In the first of `units` that leaves no remainder. The last one has the factor 1. */
+static struct ctl_text exact(uint64_t amount, const struct unit *units)
+{
+	struct ctl_text out;
+
+	while (amount % units->factor != 0)
+		units++;
+	PRINT(out, "%llu%s", (unsigned long long)(amount / units->factor), units->name);
+	return out;
+}
+
 struct ctl_text ctl_units_exact_time(uint64_t time_ms)
 {
-	static const struct {
-		uint64_t ms;
-		const char *name;
-	} units[] = {{3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
-	struct ctl_text text;
-	size_t unit = 0;
+	static const struct unit units[] = {
+		{86400000, "d"}, {3600000, "h"}, {60000, "m"}, {1000, "s"}, {1, "ms"}};
 
-	while (unit + 1 < sizeof(units) / sizeof(units[0]) && time_ms % units[unit].ms != 0)
-		unit++;
-	(void)snprintf(text.text, sizeof(text.text), "%llu%s",
-		       (unsigned long long)(time_ms / units[unit].ms), units[unit].name);
-	return text;
+	return exact(time_ms, units);
+}
+
+struct ctl_text ctl_units_exact_bytes(uint64_t bytes)
+{
+	static const struct unit units[] = {{1ull << 40, " TiB"},
+					    {1 << 30, " GiB"},
+					    {1 << 20, " MiB"},
+					    {1 << 10, " KiB"},
+					    {1, " B"}};
+
+	return exact(bytes, units);
 }
 
 struct ctl_text ctl_units_span(qr_ns duration)

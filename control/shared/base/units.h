@@ -34,8 +34,10 @@ struct ctl_text ctl_units_bytes(double bytes);
 struct ctl_text ctl_units_duration(qr_ns duration);
 /** Long times: "42s", "5m07s", "3h12m", "12d04h". */
 struct ctl_text ctl_units_span(qr_ns duration);
-/** Exact, as options take it: "1500ms", "90s", "168h". */
+/** Exact, as options take it: "1500ms", "90s", "36h", "7d". */
 struct ctl_text ctl_units_exact_time(uint64_t time_ms);
+/** Exact, for settings: "1000 B", "1536 MiB", "10 GiB". */
+struct ctl_text ctl_units_exact_bytes(uint64_t bytes);
 /** "expires in 3d04h", "expired 5m07s ago". The times are seconds since 1970. */
 struct ctl_text ctl_units_expiry(uint64_t expiry_s, uint64_t now_s);
 /** "1,234,567". */
