@@ -33,6 +33,10 @@ ctl_api_handler ctl_api_join;
 ctl_api_handler ctl_api_post_rebalance;
 extern const struct ctl_resource ctl_api_application, ctl_api_welcome, ctl_api_rebalance_plan;
 
+/* coordination.c */
+ctl_api_handler ctl_api_get_coordination;
+extern const struct ctl_resource ctl_api_coordination;
+
 /* autopilot.c */
 ctl_api_handler ctl_api_get_autopilot;
 ctl_api_handler ctl_api_set_autopilot;

@@ -10,6 +10,7 @@ ctl_api_sources = files(
   'caller.c',
   'command.c',
   'confirm.c',
+  'coordination.c',
   'describe.c',
   'elections.c',
   'events.c',

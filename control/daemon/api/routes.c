@@ -107,6 +107,10 @@ static const struct ctl_http_route routes[] = {
 
 	{ACTION(GET, "/v1/logs", NULL, "fresh?", "getLogs", "All logs"),
 	 ctl_api_get_logs, CTL_RULE_ANYBODY, TEXT("logs", ANSWERS(OBJECT(200, "Logs", ctl_api_logs)))},
+	{ACTION(GET, "/v1/coordination", NULL, "", "getCoordination", "The elections and state machines of all logs"),
+	 ctl_api_get_coordination, CTL_RULE_NODES_READ, TEXT("logs",
+	      ANSWERS(OBJECT(200, "The daemon's latest survey", ctl_api_coordination)),
+	      .about = "The daemon surveys the nodes in the background, for a minute after each request. If taken_ms is null, ask again.")},
 	{&ctl_action_create_log, ctl_api_create_log, CTL_RULE_LOG_CREATE,
 	 TEXT("logs", ANSWERS(OBJECT(200, "Dry run: where its partitions would be", ctl_api_placement),
 		      MADE(201, "All its partitions have a leader", ctl_api_log),

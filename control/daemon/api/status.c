@@ -11,6 +11,7 @@
 #include "control/shared/base/units.h"
 #include "control/shared/cluster/archive_findings.h"
 #include "control/shared/cluster/status_json.h"
+#include "control/shared/cluster/warnings.h"
 
 #include <stdlib.h>
 
@@ -19,11 +20,15 @@
 	X(TEXT, address, "Of its control daemon, HTTP",                                            \
 	  ctl_units_address(node->control_ip, node->control_port).text)                            \
 	X(WORD, state, "Of the node", known != NULL ? ctl_json_word(known, "state") : "away",      \
-	  .words = ctl_status_node_states)
+	  .words = ctl_status_node_states)                                                         \
+	X(FLAG, silent, "The node answers, but its daemon has stopped reporting to it",            \
+	  node->node != call->daemon->node && member != NULL &&                                    \
+		  ctl_warnings_misses_daemon(member))
 static const struct ctl_resource daemon_resource = CTL_RESOURCE("Daemon", DAEMON);
 
 /* Where the other daemons are, and whether the nodes they stand beside answer. */
-static json_t *daemons_json(const struct ctl_http_call *call, const json_t *nodes)
+static json_t *daemons_json(const struct ctl_http_call *call, const struct ctl_cluster *cluster,
+			    const json_t *nodes)
 {
 	struct dp_config *config = ctl_api_config_now(call);
 	json_t *daemons = json_array();
@@ -31,6 +36,7 @@ static json_t *daemons_json(const struct ctl_http_call *call, const json_t *node
 	for (uint32_t i = 0; i < config->node_count; i++) {
 		const struct dp_node_config *node = &config->nodes[i];
 		const json_t *known = ctl_json_find(nodes, "node", node->node);
+		const struct ctl_member *member = ctl_cluster_member(cluster, node->node);
 
 		ctl_json_append(daemons, CTL_OBJECT(DAEMON));
 	}
@@ -49,7 +55,7 @@ static json_t *daemons_json(const struct ctl_http_call *call, const json_t *node
 	X(FLAG, balance, "Leaders are kept balanced", balances)                                    \
 	X(WORD, mode, "How strict this daemon is", seal_mode_name(ctl_gate_mode(daemon->gate)),    \
 	  .words = ctl_status_modes)                                                               \
-	X(LIST, nodes, "", daemons_json(call, nodes), .of = &daemon_resource)
+	X(LIST, nodes, "", daemons_json(call, picture->cluster, nodes), .of = &daemon_resource)
 static const struct ctl_resource control_resource = CTL_RESOURCE("Control", CONTROL);
 
 static json_t *control_json(const struct ctl_http_call *call, const struct ctl_picture *picture,

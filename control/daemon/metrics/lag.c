@@ -14,6 +14,7 @@
 #include "control/shared/cluster/consumer_groups.h"
 #include "control/shared/cluster/holder.h"
 
+#include "dataplane/client/quorate_machines.h"
 #include "dataplane/client/quorate_transactions.h"
 
 #include <stdlib.h>
@@ -25,12 +26,14 @@
 #define PAUSE_PER_GROUP_NS (QR_SECOND / 500)
 #define ACTIVE_MS 86400000
 #define WANTED_NS (600 * QR_SECOND) /* after a request */
+#define MACHINES_WANTED_NS (60 * QR_SECOND)
 
 struct ctl_lag {
 	const struct ctl_daemon *daemon;
 	struct quorate_client *client; /* the thread's; NULL: not connected */
 	struct ctl_thread thread;      /* its lock guards the fields below */
 	qr_ns wanted_until_ns;
+	qr_ns machines_until_ns;
 	struct ctl_lag_survey survey;
 };
 
@@ -125,6 +128,20 @@ static void add_groups(struct ctl_lag_survey *survey, const struct log *log, con
 	}
 }
 
+static int add_machine(struct quorate_client *client, const char *name, json_t *machines)
+{
+	json_t *machine = NULL;
+	json_t *holder = json_null();
+	int error = ctl_holder_find_machine(client, name, &machine);
+
+	if (json_is_object(machine)) {
+		error = ctl_holder_find(client, name, &holder);
+		ctl_json_set(machines, name,
+			     json_pack("{s:o, s:o}", "holder", holder, "machine", machine));
+	}
+	return error;
+}
+
 static void survey_log(struct ctl_lag *lag, const struct ctl_cluster *cluster, const char *name,
 		       struct ctl_lag_survey *survey)
 {
@@ -138,6 +155,9 @@ static void survey_log(struct ctl_lag *lag, const struct ctl_cluster *cluster, c
 		error = ctl_groups_list(&request, true, groups);
 	if (error == QUORATE_OK && log.may_have_groups && log.partition_count == 1)
 		error = ctl_holder_find(lag->client, name, &holder);
+	if (error == QUORATE_OK && log.may_have_groups && survey->machines != NULL &&
+	    log.partition_count == QUORATE_MACHINE_PARTITIONS)
+		error = add_machine(lag->client, name, survey->machines);
 	if (json_is_object(holder))
 		ctl_json_set(survey->holders, name, holder);
 	if (error != QUORATE_OK && error != QUORATE_NOT_FOUND) /* else just deleted */
@@ -227,6 +247,8 @@ static void *run(void *context)
 			continue;
 		}
 		if (is_wanted) {
+			if (ctl_clock_now() < lag->machines_until_ns)
+				survey.machines = json_object();
 			(void)pthread_mutex_unlock(&lag->thread.lock);
 			next_ns = survey_cluster(lag, &survey);
 			next_ns += ctl_clock_now();
@@ -258,8 +280,16 @@ struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max)
 	for (uint32_t i = 0; i < copy.hold_count; i++)
 		copy.holds[i] = lag->survey.holds[i];
 	copy.holders = json_deep_copy(lag->survey.holders);
+	copy.machines = json_deep_copy(lag->survey.machines);
 	(void)pthread_mutex_unlock(&lag->thread.lock);
 	return copy;
+}
+
+void ctl_lag_want_machines(struct ctl_lag *lag)
+{
+	(void)pthread_mutex_lock(&lag->thread.lock);
+	lag->machines_until_ns = ctl_clock_now() + MACHINES_WANTED_NS;
+	(void)pthread_mutex_unlock(&lag->thread.lock);
 }
 
 enum qr_error ctl_lag_start(struct ctl_daemon *daemon)

@@ -40,7 +40,8 @@ struct ctl_lag_survey {
 	uint32_t failed_logs; /* whose groups are unknown */
 	struct ctl_lag_hold *holds;
 	uint32_t hold_count;
-	json_t *holders; /* a ctl_holder for the name of each log that has one; or NULL */
+	json_t *holders;  /* a ctl_holder for the name of each log that has one; or NULL */
+	json_t *machines; /* {holder, machine} by log; NULL unless they were wanted */
 };
 
 /** Sets daemon->lag. Prints the cause of an error. */
@@ -49,12 +50,15 @@ QR_MUST_USE enum qr_error ctl_lag_start(struct ctl_daemon *daemon);
 void ctl_lag_stop(struct ctl_lag *lag);
 /** A copy of the newest survey. It is empty after a long time without a call. */
 struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max);
+/** Include the state machines in the next surveys. They cost further queries. */
+void ctl_lag_want_machines(struct ctl_lag *lag);
 
 static inline void ctl_lag_survey_fini(struct ctl_lag_survey *survey)
 {
 	free(survey->groups);
 	free(survey->holds);
 	json_decref(survey->holders);
+	json_decref(survey->machines);
 }
 
 #endif

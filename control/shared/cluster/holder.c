@@ -1,7 +1,12 @@
-/* Observes an election once (holder.h). Owns nothing. */
+/* Observes an election or a state machine once (holder.h). Owns nothing. */
 #include "control/shared/cluster/holder.h"
 
+#include "control/shared/base/heap.h"
+
+#include "dataplane/client/internal/machines.h"
 #include "dataplane/client/quorate_elections.h"
+
+#include <stdlib.h>
 
 #define HOLDER(X)                                                                                  \
 	X(TEXT, name, "As the candidate calls itself", holder.name)                                \
@@ -24,4 +29,34 @@ int ctl_holder_find(struct quorate_client *client, const char *log, json_t **ret
 		*ret_holder = holder.epoch != 0 ? CTL_OBJECT(HOLDER) : json_null();
 	quorate_election_close(election);
 	return error;
+}
+
+static const char *state_of(const struct dp_machine_view *view)
+{
+	for (uint32_t i = 0; i < view->instance_count; i++) {
+		if (view->instances[i].state < WIRE_INSTANCE_HALTED)
+			return "serving";
+	}
+	return view->instance_count != 0 ? "halted" : "unattended";
+}
+
+#define SUMMARY(X)                                                                                 \
+	X(WORD, state, "halted: no instance can apply commands; unattended: none runs",            \
+	  state_of(view), .words = CTL_WORDS("serving", "halted", "unattended"))                   \
+	X(WHOLE, instances, "How many are running", view->instance_count)
+const struct ctl_resource ctl_machine_summary = CTL_RESOURCE("MachineSummary", SUMMARY);
+
+int ctl_holder_find_machine(struct quorate_client *client, const char *log, json_t **ret_summary)
+{
+	struct dp_machine_view *view = ctl_heap_take(1, sizeof(*view));
+	struct quorate_machine *observer = NULL;
+	int error = dp_admin_observe_machine(client, log, false, &observer);
+
+	if (error == QUORATE_OK)
+		error = dp_admin_view_instances(observer, view);
+	if (error == QUORATE_OK || error == QUORATE_CONFIG)
+		*ret_summary = error == QUORATE_OK ? CTL_OBJECT(SUMMARY) : json_null();
+	quorate_machine_close(observer);
+	free(view);
+	return error == QUORATE_CONFIG ? QUORATE_OK : error;
 }

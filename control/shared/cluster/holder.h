@@ -1,4 +1,4 @@
-/* The holder of a log's election, for the CLI, the API and the metrics. */
+/* A log's election and state machine, for the CLI, the API and the metrics. */
 #ifndef CTL_CLUSTER_HOLDER_H
 #define CTL_CLUSTER_HOLDER_H
 
@@ -6,6 +6,7 @@
 #include "dataplane/client/quorate.h"
 
 extern const struct ctl_resource ctl_holder;
+extern const struct ctl_resource ctl_machine_summary;
 
 /**
  * Ask the log's leader. Blocks for at most the client's timeout.
@@ -13,5 +14,10 @@ extern const struct ctl_resource ctl_holder;
  * Errors: those of quorate_election_observe except INTERRUPTED, with their reason.
  */
 int ctl_holder_find(struct quorate_client *client, const char *log, json_t **ret_holder);
+/**
+ * Ask for the instances of the log's state machine. Blocks likewise.
+ * @param ret_summary  a new ctl_machine_summary; JSON's null if the log is no machine's.
+ */
+int ctl_holder_find_machine(struct quorate_client *client, const char *log, json_t **ret_summary);
 
 #endif

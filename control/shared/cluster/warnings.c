@@ -322,6 +322,12 @@ static void warn_of_copies(const struct ctl_cluster *cluster, const json_t *logs
 	}
 }
 
+bool ctl_warnings_misses_daemon(const struct ctl_member *member)
+{
+	return member->level.newest != 0 && member->level.daemon == 0 &&
+	       member->cores[0].status.uptime_ns >= DAEMON_START_NS;
+}
+
 /* A cluster may run without daemons. It has them if one runs, or has written to the control log. */
 static void warn_of_daemons(const struct ctl_cluster *cluster, struct ctl_findings *findings)
 {
@@ -334,8 +340,7 @@ static void warn_of_daemons(const struct ctl_cluster *cluster, struct ctl_findin
 		const struct ctl_member *member = &cluster->members[i];
 
 		has_daemons |= member->level.daemon != 0;
-		if (member->level.newest != 0 && member->level.daemon == 0 &&
-		    member->cores[0].status.uptime_ns >= DAEMON_START_NS)
+		if (ctl_warnings_misses_daemon(member))
 			silent |= qr_nodes_of(member->endpoint.node);
 	}
 	if (has_daemons && silent != 0) {

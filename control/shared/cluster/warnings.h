@@ -4,6 +4,8 @@
 
 #include "control/shared/cluster/health.h"
 
+/** True if the node answers, but its control daemon has not reported to it for some seconds. */
+bool ctl_warnings_misses_daemon(const struct ctl_member *member);
 /** True if the cluster has three nodes or more, but a partition has fewer voters. */
 bool ctl_warnings_need_logs(const struct ctl_cluster *cluster);
 /**

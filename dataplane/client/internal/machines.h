@@ -49,6 +49,8 @@ int dp_admin_observe_machine(struct quorate_client *client, const char *log, boo
 			     struct quorate_machine **ret_observer);
 /** The machine as it is after this call has begun. */
 int dp_admin_view_machine(struct quorate_machine *observer, struct dp_machine_view *ret_view);
+/** Only `instances` and `instance_count` of that view, without waiting for a scan of the log. */
+int dp_admin_view_instances(struct quorate_machine *observer, struct dp_machine_view *ret_view);
 /** Append an operator's control record. The next view shows its effect. */
 int dp_admin_order_machine(struct quorate_machine *observer, enum wire_machine_op op,
 			   uint64_t value);

@@ -175,6 +175,17 @@ static enum qr_error ask_instances(struct errand *errand)
 	return errand->inquiry.has_answer ? errand->inquiry.error : QR_AGAIN;
 }
 
+int dp_admin_view_instances(struct quorate_machine *observer, struct dp_machine_view *ret_view)
+{
+	struct errand errand = {.observer = observer, .cursor = DP_READ_CATALOG, .view = ret_view};
+	int error = run(&errand, ask_catalog);
+
+	ret_view->instance_count = 0;
+	return error == QUORATE_OK && errand.inquiry.reply.level >= WIRE_LEVEL_0_6_0
+		       ? run(&errand, ask_instances)
+		       : error;
+}
+
 static struct dp_viewed_step step_of(uint64_t step, bool is_present)
 {
 	return (struct dp_viewed_step){is_present, step == dp_timer_step(step / 2), step / 2};

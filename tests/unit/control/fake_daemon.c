@@ -481,6 +481,11 @@ char *ctl_metrics_render(const struct ctl_http_call *call, bool open_metrics)
 	return ctl_heap_print("quorate_fake 1\n%s", open_metrics ? "# EOF\n" : "");
 }
 
+void ctl_lag_want_machines(struct ctl_lag *lag)
+{
+	(void)lag;
+}
+
 struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max)
 {
 	(void)lag;
