@@ -110,10 +110,10 @@ def login(on):
 
 
 def page(on):
-    """The page logs in at the provider, renews its token there, and says at the logout that Glewlwyd revokes nothing"""
+    """Over TLS, the page logs in at the provider, and renews its token there in a second tab; both tabs log out, though Glewlwyd revokes nothing"""
     if webdriver.missing():
         raise tap.Skip(webdriver.missing())
-    home = f"http://{on.daemons.address(1)}/"
+    home = f"https://{on.daemons.address(1)}/"
     on.provider.add_user("grace", "ops")
     on.provider.allow_redirects(home)
     with webdriver.Browser() as browser:
@@ -124,14 +124,20 @@ def page(on):
         type_password(browser, "grace", PASSWORD)
         look(browser, "corp:.* operator", "#who")
         look(browser, "demo", "#logs")
+        tabs = browser.new_tab()
+        browser.devtools("Security.setIgnoreCertificateErrors", ignore=True)
+        browser.open(home)
+        look(browser, "corp:.* operator", "#who")
         first = session_of(browser)["access"]
         browser.run(LATER)
         wait_for(lambda: session_of(browser)["access"] != first, PATIENCE_S, "another token")
         tap.equal(ask(on, session_of(browser)["access"])[1].get("roles"), ["operator"], "the roles of the new token")
         browser.click("[data-log-out]")
-        look(browser, "corp did not revoke them", "#failure")  # it does so only for clients with a secret
-        look(browser, "Log in with corp", "#door .primary")
-        tap.check("demo" not in browser.text("body"), "the cluster still shows")
+        for tab in tabs:
+            browser.switch(tab)
+            look(browser, "corp did not revoke them", "#failure")  # it does so only for clients with a secret
+            look(browser, "Log in with corp", "#door .primary")
+            tap.check("demo" not in browser.text("body"), "the cluster still shows")
 
 
 def mapping_removed(on):

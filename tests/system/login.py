@@ -18,7 +18,7 @@ import provider
 import tap
 import webdriver
 from cluster import Problem, wait_for
-from page import CONTRAST, look, visit
+from page import CONTRAST, look, open_dialog, visit
 from provider import PASSWORD
 from tap import check, equal
 from tokens import hs256
@@ -57,7 +57,7 @@ def begin(on, query=""):
 
 
 def type_password(browser, user, password=PASSWORD):
-    browser.wait("document.activeElement.name === 'username'", "the login page")
+    browser.wait("document.activeElement?.name === 'username'", "the login page")
     browser.press(user, "tab", password, "enter")
 
 
@@ -90,8 +90,8 @@ def way_in(on):
     look(browser, f"user:{user} admin", "#who")
     look(browser, f"user {user} created", "#events")
     equal(browser.text("#open"), "", "the warning")
-    equal(browser.run("return [location.href, sessionStorage.length, localStorage.length, document.cookie]"),
-          [f"{on.url()}/", 0, 0, ""], "what the browser keeps")
+    equal(browser.run("return [location.href, sessionStorage.length, {...localStorage}, document.cookie]"),
+          [f"{on.url()}/", 0, {"serial": "1"}, ""], "what the browser keeps")
     is_legible(browser, "overview")
     visit(browser, "view=logs")
     look(browser, "demo", "#logs")
@@ -112,6 +112,42 @@ def records(on):
         look(browser, words, "#records-state")
         look(browser, "in 1 partition", "#log-offsets")
         equal(browser.messages(), [], f"the console of the {role}")
+
+
+def offered(browser):
+    """The tabs, and the buttons that change something."""
+    return browser.run("return [...document.querySelectorAll('#views a, [data-do]')]"
+                       ".filter(one => one.checkVisibility()).map(one => one.dataset.do ?? one.innerText)")
+
+
+def one_log(on):
+    """a role for one log sees that log, is offered only what it may do there, and is told which right it lacks elsewhere"""
+    for name in ("mine", "theirs"):
+        on.admin("post", "/v1/logs", {"log": name})
+    on.admin("put", "/v1/logs/mine/consumer-groups/g", {"to": "start"})
+    on.admin("post", "/v1/roles", {"name": "one", "grants": [{"resource": "logs", "pattern": "mine", "verbs": ["read"]}]})
+    browser, _ = log_in(on, "one")
+    look(browser, "mine.*working$", "#logs")
+    equal((browser.run("return document.querySelectorAll('#logs tbody tr').length"), offered(browser)), (1, ["Logs"]), "the rows and the offers")
+    is_legible(browser, "one-log")
+    browser.click("#logs a")
+    look(browser, "0 records", "#records-state")
+    look(browser, "eeps everything", "#log-notes")
+    equal(offered(browser), ["Logs"], "the offers for the log")
+    visit(browser, "log=mine&group=g")
+    equal((offered(browser), browser.messages()), (["Logs"], []), "the offers for its group, and refused requests")
+    on.admin("patch", "/v1/roles/one", {"grants": [{"resource": "logs", "pattern": "mine", "verbs": ["read", "admin"]},
+                                                   {"resource": "consumer-groups", "pattern": "g", "verbs": ["consume"]}]})
+    wait_for(lambda: offered(browser) == ["Logs", "reset-group"], 60, "the reset")
+    browser.run("location.hash = 'log=mine'")
+    open_dialog(browser, "alter-log")
+    browser.press("1G", "enter")
+    look(browser, "eeps 1 GiB", "#log-notes")
+    for address, wanted in (("log=theirs", "allows reading the log ‘theirs’"), ("view=nodes", "allows reading nodes")):
+        browser.run("location.hash = arguments[0]", address)
+        look(browser, wanted, "#door")
+        equal(browser.text("main"), browser.text("#door"), "all that the view says")
+        check("operator" not in browser.text("#door"), "it advises a role with far more rights")
 
 
 def acting(on):
@@ -136,20 +172,25 @@ def acting(on):
 
 
 def refusals(on):
-    """who may only look is told why a change is refused; roles that come and go show without a new login"""
+    """who may only look is offered no change; roles that come and go show without a new login"""
     on.admin("post", "/v1/roles", {"name": "looks", "grants": [{"resource": "nodes", "verbs": ["read"]}]})
     browser, user = log_in(on, "writer")
+    look(browser, "demo", "#logs")
+    browser.run("location.hash = 'view=nodes'")
     look(browser, "No role of", "#door")
     is_legible(browser, "writer")
     on.admin("patch", f"/v1/users/{user}", {"roles": ["looks"]})
     visit(browser, "view=nodes")
     browser.click("[href='#view=access']")
-    look(browser, "allows reading identity or audit", "#door")
+    look(browser, "^Access\\s+Quotas", "main")
     check(not browser.run("return document.querySelector('#audit-part').checkVisibility()"), "the audit log shows")
     visit(browser, "view=nodes")
     look(browser, "user changed", "#events")  # which one is not for this role to know
-    browser.click("[data-do=drain]")
-    look(browser, f"user:{user}.*nodes", "#foresight [role=alert]")
+    equal([one for one in offered(browser) if one.islower()], [], "the buttons")
+    on.admin("patch", f"/v1/users/{user}", {"roles": ["operator"]})
+    open_dialog(browser, "drain")
+    on.admin("patch", f"/v1/users/{user}", {"roles": ["looks"]})
+    look(browser, f"user:{user}.*nodes", "#problem [role=alert]")
     check(browser.run("return document.querySelector('#buttons .primary').disabled"), "the button works")
     is_legible(browser, "refusal")
     browser.press("escape")
@@ -169,6 +210,56 @@ def staying(on):
         wait_for(lambda before=before: session_of(browser)["access"] != before, 60, "another token")
         on.holds(session_of(browser)["access"], f"user:{user}")
     look(browser, f"user:{user}", "#who")
+
+
+def tabs(on):
+    """a new tab shares the login, tabs renew it once between them, and closing the last one discards it"""
+    browser, user = log_in(on, "operator")
+    both = browser.new_tab()
+    browser.open(f"{on.url()}/#view=logs")
+    look(browser, "demo", "#logs")
+    for _ in range(3):
+        before = session_of(browser)
+        for tab in both:  # Both use the same refresh token at the same moment, which would end the login.
+            browser.switch(tab)
+            browser.run("window.race = new BroadcastChannel('race');"
+                        "return import('/assets/session.js').then(({renew}) => { race.onmessage = () => (race.close(), renew()); })")
+        browser.run("new BroadcastChannel('race').postMessage(0)")
+        for tab in both:
+            browser.switch(tab)
+            wait_for(lambda before=before: session_of(browser)["serial"] == before["serial"] + 1, 60, "the next tokens")
+            on.holds(session_of(browser)["access"], f"user:{user}")
+    browser.close_tab(both[0])
+    last, empty = browser.new_tab()
+    browser.switch(last)
+    browser.close_tab(empty)
+    browser.open(f"{on.url()}/")
+    look(browser, "Log in", "#door button")
+
+
+def leaving_everywhere(on):
+    """Log out reaches the other tabs, also one that shows another page meanwhile; so does the next login"""
+    browser, user = log_in(on, "operator")
+    first, parked = browser.new_tab()
+    browser.open(f"{on.url()}/")
+    look(browser, user, "#who")
+    browser.open(f"{on.url()}/livez")
+    check(browser.run("return 'session' in sessionStorage"), "the tab has no tokens")
+    _, third = browser.new_tab()
+    browser.open(f"{on.url()}/")
+    look(browser, user, "#who")
+    browser.click("[data-log-out]")
+    for tab in (third, first, parked):
+        browser.switch(tab)
+        if tab == parked:
+            browser.open(f"{on.url()}/")
+        look(browser, "Log in", "#door button")
+        equal((browser.text("#failure"), browser.run("return sessionStorage.length")), ("", 0), "the refusal of a token, and stored ones")
+    _, user = log_in(on, "operator")
+    for tab, then in ((parked, third), (third, first)):
+        browser.switch(tab)
+        look(browser, user, "#who")
+        browser.close_tab(then)
 
 
 def leaving(on):
@@ -285,6 +376,21 @@ def over_tls(on):
         log_in_at("localhost")  # a new name, so that the browser has no session to resume
 
 
+def without_quorum(on):
+    """a page that is loaded while the cluster has no quorum still shows the verdict, and logs out"""
+    browser, _ = log_in(on, "operator")
+    try:
+        for node in (2, 3):
+            on.nodes.kill(node)
+        look(browser, "until the control log is back", "#findings")
+        browser.open(f"{on.url()}/")
+        look(browser, "No log is working", "#verdict")
+        browser.click("[data-log-out]")
+        look(browser, "did not revoke them", "#failure")
+    finally:
+        on.nodes.start(2, 3)
+
+
 def being_secured(on):
     """an open cluster warns of who could control it; when it is secured the page asks for a login"""
     browser = on.browser
@@ -301,4 +407,5 @@ def being_secured(on):
 
 
 if __name__ == "__main__":
-    tap.run([way_in, records, acting, refusals, staying, leaving, planted_code, external, over_tls, being_secured], stage)
+    tap.run([way_in, records, one_log, acting, refusals, staying, tabs, leaving_everywhere, leaving, planted_code, external,
+             over_tls, without_quorum, being_secured], stage)

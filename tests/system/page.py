@@ -20,8 +20,9 @@ from traffic import Stream, verify
 WIDTHS = (360, 768, 1280, 1920)
 LONG = "W" * 63
 ODD = "<img src=x>"
-VIEWS = ("view=overview", "view=logs", "view=groups", "log=events&group=billing", "view=nodes", "log=events")
-FILLED = """[...document.querySelectorAll('#discs li, #logs tr, #groups tr, #group tr, #nodes tr, #partitions tr, #services-summary li, #audit tr')]
+VIEWS = ("view=overview", "view=logs", "view=groups", "log=events&group=billing", "view=coordination", "view=nodes", "log=events")
+FILLED = """[...document.querySelectorAll(
+	'#discs li, #logs tr, #groups tr, #group tr, #coordination tr, #nodes tr, #partitions tr, #services-summary li, #audit tr')]
 	.some(one => one.checkVisibility()) && !document.body.innerText.includes('Asking the cluster')"""
 CONTRAST = r"""
 const parse = text => (text.match(/[\d.]+/g) ?? []).map(Number);
@@ -136,6 +137,19 @@ def microseconds(on):
         page_server.STAGES[name][0] for name in ("rx", "batch", "quorum", "ack"))
     check(abs(parts[2] / sum(parts) - disk / whole) < 0.02, f"parts are {parts}")
     check("µs" in browser.text(".stages tbody"), "no unit")
+    for cells in browser.run("return [...document.querySelectorAll('.stages tbody tr')]"
+                             ".map(row => [...row.querySelectorAll('.figure')].map(one => one.innerText))"):
+        check(float(cells[0].split()[0]) <= float(cells[1].split()[0]), f"a p99 below its p50: {cells}")
+
+
+def rounding(on):
+    """a setting is exact, and a size or a duration that is rounded says so"""
+    browser, _ = on.open()
+    for call, wanted in [("exactTime(36 * 3600000)", "36 h"), ("exactTime(7 * 86400000)", "7 d"), ("exactTime(86400001)", "86400001 ms"),
+                         ("exactSize(1536 * 2 ** 20)", "1536 MiB"), ("exactSize(1000000)", "1000000 B"),
+                         ("span(47 * 3600)", "47 h"), ("span(70 * 3600)", "≈ 3 d"), ("span(0)", "0 s"), ("span(90)", "90 s"),
+                         ("bytes(1536)", "1.50 KiB"), ("bytes(1537)", "≈ 1.50 KiB"), ("bytes(1023)", "1023 B"), ("size(2 ** 30 - 1)", "≈ 1 GiB")]:
+        equal(browser.run(f"return import('/assets/units.js').then(units => units.{call})").replace("\u202f", " "), wanted, call)
 
 
 def live(on):
@@ -208,7 +222,7 @@ def truth(on):
     visit(browser, "view=nodes")
     look(browser, "paused", "#nodes")
     said = browser.text("#nodes [data-key='2']").replace("\u202f", " ")
-    for expected in ("9 GiB free", "clock 5 s behind", "deletion by age paused"):
+    for expected in ("9 GiB free", "clock ≈ 5 s behind", "deletion by age paused"):
         check(expected in said, f"'{expected}' is not in '{said}'")
     with world.lock:
         world.up[1] = False
@@ -271,7 +285,7 @@ def addresses(on):
             ("logs-title", "#title", "Logs"), ("services-title", "#title", "Services"), ("view=constructor", "#verdict", "healthy"),
             ("view=logs&page=-7&sort=x", "#logs", "orders"), ("log=_control", "#partitions", "leads"), ("view=access", "#door", "not secured"),
             ("view=access", "#quotas", "1.MiB"),
-            (f"log={ODD}&since=x", "#title", ODD), (f"log=events&group={ODD}", "#group", "Not found")]:
+            (f"log={ODD}&since=x", "#door", ODD), (f"log=events&group={ODD}", "#group", "Not found")]:
         browser.run("location.hash = arguments[0]", address)
         look(browser, text, where)
         equal(browser.run("return document.querySelectorAll('main img').length"), 0, "elements made of an address")
@@ -306,7 +320,7 @@ def silence(on):
     browser.wait("/Control log: not read to its end yet/.test(document.body.innerText)", "the control log")
     with world.lock:
         world.control, world.frozen = True, True
-    browser.wait("/The figures are \\d+\\ss old/.test(document.body.innerText)", "old figures")
+    browser.wait("/The figures are (≈\\s)?\\d+\\ss old/.test(document.body.innerText)", "old figures")
     on.close()
     browser.wait("/daemon does not answer/.test(document.querySelector('h1').innerText)", "silence")
     check("Appends do not need" in browser.text("#verdict"), "what it means is not said")
@@ -402,13 +416,61 @@ def refusal(on):
     equal(on.asked("POST", "members")[-1][1], {"verb": "add", "nodes": [4], "force": [4]}, "the request")
 
 
+def open_dialog(browser, action):
+    browser.wait(f"document.querySelector('[data-do={action}]')?.checkVisibility()", f"the button {action}")
+    browser.click(f"[data-do={action}]")
+    browser.wait("document.querySelector('#dialog').open", "the dialog")
+
+
+def is_in_sight(browser, selector):
+    return browser.run("const one = document.querySelector(arguments[0]), {x, top, bottom} = one.getBoundingClientRect();"
+                       "return [top + 2, bottom - 2].every(y => one.contains(document.elementFromPoint(x + 20, y)))", selector)
+
+
+def late_answer(on):
+    """the answer to a closed dialog leaves the next dialog alone, and its error is shown with the first one's title"""
+    browser, world = on.open("view=logs")
+    for name, where, wanted in (("events", "#notice", "Create a log: Log exists"), ("late", "#logs", "late")):
+        world.saving.clear()
+        open_dialog(browser, "make-log")
+        browser.press(name, "enter")
+        look(browser, "Under way", "#buttons")
+        browser.press("escape")
+        open_dialog(browser, "make-log")
+        browser.press("other")
+        world.saving.set()
+        look(browser, wanted, where)
+        equal(browser.run("return [dialog.open, dialog.querySelector('[role=alert]'), dialog.querySelector('.primary').disabled, location.hash]"),
+              [True, None, False, "#view=logs"], "the second dialog")
+        browser.press("escape")
+
+
+def deleted(on):
+    """a deleted log has one message in place of its views, and comes back when it is created again"""
+    browser, world = on.open("log=orders")
+    for address, where, wanted in (("log=orders", "#records-state", "0 records"), ("log=orders&group=billing", "#group", "1,200")):
+        visit(browser, address)
+        with world.lock:
+            log = world.logs.pop("orders")
+        look(browser, "There is no log ‘orders’", "#door")
+        equal(browser.text("main"), browser.text("#door"), "all that the view says")
+        with world.lock:
+            world.logs["orders"] = log
+        look(browser, wanted, where)
+
+
 def problem(on):
     """a problem document shows its cause and the next step"""
     browser, _ = on.open("view=logs")
-    browser.click("[data-do=make-log]")
-    browser.wait("document.querySelector('#dialog').open", "the dialog")
+    browser.size(1280, 400)
+    open_dialog(browser, "make-log")
+    equal(browser.run("return [...document.forms.form.elements].filter(one => one.name && one.checkVisibility()).map(one => one.name)"), ["log"], "the fields")
+    browser.click("#dialog summary")
+    browser.run("document.forms.form.log.focus()")
     browser.press(*"events", "enter")
     browser.wait("document.querySelector('#dialog [role=alert]') !== null", "the problem")
+    check(browser.run("return document.forms.form.partitions.checkVisibility() && dialog.scrollHeight > dialog.clientHeight"), "the form is folded, or short")
+    check(is_in_sight(browser, "#dialog [role=alert]"), "the problem is out of sight")
     text = browser.text("#dialog [role=alert]")
     check("there is a log 'events' already" in text.lower(), f"no cause: {text}")
     check("another name" in text, f"no next step: {text}")
@@ -423,11 +485,11 @@ def manage(on):
     browser.wait("document.querySelector('#dialog').open", "the dialog")
     browser.press(*"new-log", "enter")
     browser.wait("document.querySelector('[data-do=alter-log][data-log=new-log]') !== null", "the log")
-    equal(on.asked("POST", "/v1/logs")[0][1], {"log": "new-log", "replicas": 3}, "the request, without the empty fields")
+    equal(on.asked("POST", "/v1/logs")[0][1], {"log": "new-log"}, "the request, without the empty fields")
     browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
     browser.click("[data-do=alter-log][data-log=new-log]")
     browser.wait("document.querySelector('#dialog').open", "the dialog")
-    browser.press("2", "enter")
+    browser.press("2G", "enter")
     wait_for(lambda: world.logs["new-log"]["retention_bytes"] == 2 << 30, 60, "2 GiB kept")
     browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
     browser.click("[data-do=alter-log][data-log=new-log]")
@@ -574,25 +636,25 @@ REAL = {"control": {"nodes": "1,2,3"}, "log demo": {"replicas": "1,2,3", "standb
 
 
 @contextlib.contextmanager
-def real_cluster(browser):
-    """Four nodes, each with its control daemon, and the page of the first."""
+def real_cluster(browser, count=4, settings=None):
+    """Nodes, each with its control daemon, and the page of the first."""
     if not os.path.exists(os.path.join(tap.BUILD, "control/quorate-controld")):
         raise tap.Skip("quorate-controld is not built")
     from controld import Daemons  # pylint: disable=import-outside-toplevel
-    with tap.small_cluster(nodes=4, settings=REAL) as nodes, Daemons(nodes) as daemons:
+    with tap.small_cluster(nodes=count, settings=settings or REAL) as nodes, Daemons(nodes) as daemons:
         nodes.start()
         nodes.leader()
         daemons.start()
         browser.size(1280, 900)
         browser.open(f"http://{daemons.address(1)}/")
         look(browser, "The cluster is healthy", "h1")
-        yield nodes
+        yield nodes, daemons
 
 
 def real_members(on):
     """real daemons: the page shows their cluster, and replaces a node while records are appended"""
     browser = on.browser
-    with real_cluster(browser) as nodes, Stream(nodes, "a") as stream:
+    with real_cluster(browser) as (nodes, _), Stream(nodes, "a") as stream:
         look(browser, "[1-9]", "#records-now strong")
         look(browser, "disk", ".time .bar")
         visit(browser, "log=demo")
@@ -615,7 +677,7 @@ def real_members(on):
 def real_logs(on):
     """real daemons: a log that is made on the page can be appended to, and is deleted there"""
     browser = on.browser
-    with real_cluster(browser) as nodes:
+    with real_cluster(browser) as (nodes, _):
         visit(browser, "view=logs")
         browser.click("[data-do=make-log]")
         browser.wait("document.querySelector('#dialog').open", "the dialog")
@@ -626,7 +688,7 @@ def real_logs(on):
         equal(nodes.quorate("read", "orders").stdout, b"one\ntwo\n", "what was read")
         browser.click("[data-do=alter-log][data-log=orders]")
         browser.wait("document.querySelector('#dialog').open", "the dialog")
-        browser.press("0.000000001", "enter")
+        browser.press("1", "enter")
         look(browser, "would lose about 2 of its 2 records", "#loss")
         check(browser.run("return document.querySelector('#buttons .primary').disabled"), "the button works before the loss is accepted")
         check(b'"retention_bytes": 0' in nodes.quorate("log", "alter", "orders", "--engine", "raft", "--dry-run", "-o", "json").stdout, "the log was changed")
@@ -646,6 +708,71 @@ def real_logs(on):
         browser.wait("document.querySelector('[data-do=delete-log]') === null", "no way to delete that one")
 
 
+def real_units(on):
+    """real daemons: a retention takes the CLI's units, and the page and log describe show it exactly"""
+    browser = on.browser
+    with real_cluster(browser) as (nodes, _):
+        visit(browser, "log=demo")
+        for name, typed, shown, described in [
+                ("retention_age_ms", "7d", "7 d", "7d"), ("retention_age_ms", "36 hours", "36 h", "36h"), ("retention_age_ms", "1d23h", "47 h", "47h"),
+                ("retention_bytes", "500M", "500 MiB or 47 h", "500 MiB or the last 47h"), ("retention_age_ms", "", "500 MiB$", "500 MiB\n")]:
+            open_dialog(browser, "alter-log")
+            browser.run("const input = document.forms.form[arguments[0]]; input.focus(); input.select()", name)
+            browser.press(typed or "\ue003", "enter")  # Backspace
+            look(browser, f"eeps {shown}", "#log-notes")
+            browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
+            said = nodes.quorate("log", "describe", "demo").stdout.decode()
+            check(f"keeps at least {described}" in said, said)
+        open_dialog(browser, "alter-log")
+        equal(browser.run("return document.forms.form.retention_bytes.value"), "500 MiB", "the field")
+        browser.press("tab", "7")
+        look(browser, "Check ‘Keep for’\\s+It needs a time with its unit", "#problem")
+
+
+def real_coordination(on):
+    """real daemons: elections and state machines are in one list, and other logs are not"""
+    from machines import Tally, quorate  # pylint: disable=import-outside-toplevel
+    browser = on.browser
+    with real_cluster(browser) as (nodes, daemons):
+        nodes.quorate("log", "create", "plain", "--partitions", "3")
+        nodes.quorate("append", "plain", "-p", "1", input=b"a record\n")
+        nodes.quorate("log", "create", "empty", "--partitions", "3")
+        for log in ("plain", "empty"):
+            equal(daemons.api(1).ask("put", f"/v1/logs/{log}/consumer-groups/g", {"to": "start"}).status, 200, "a group, which is stored like a machine's mark")
+        for log in ("idle", "tally"):
+            nodes.quorate("machine", "create", log)
+        with (quorate.Client(nodes.endpoints(), nodes.name) as client, client.election("demo", name="first") as election,
+              client.machine("tally", Tally(), name="counter")):
+            epoch = election.campaign().epoch
+            visit(browser, "view=coordination")
+            look(browser, f"demo.election.held.first.{epoch}.5 s.–\\s+idle.state machine.unattended.–.–.–.0\\s+"
+                          "tally.state machine.serving.counter.\\d+.5 s.1$", "#coordination")
+            survey = daemons.api(1).get("/v1/coordination")
+            equal((len(survey["logs"]), survey["unanswered_logs"]), (3, 0), "the logs that are listed, and that have failed")
+
+
+def real_failures(on):
+    """real daemons: a stopped daemon is a warning and carries nothing out; two dead nodes of three have one verdict"""
+    browser = on.browser
+    with real_cluster(browser, 3, {"control": {"nodes": "1,2,3"}}) as (nodes, daemons):
+        stopped = wait_for(lambda: daemons.api(1).get("/v1/status")["control"]["controller"], 60, "a controller")
+        watcher = stopped % 3 + 1
+        browser.open(f"http://{daemons.address(watcher)}/#view=nodes")
+        row = f"#nodes [data-key='{stopped}']"
+        look(browser, "carries out operations", row)
+        daemons.stop(stopped)
+        look(browser, "control daemon down", row)
+        check("carries out" not in browser.text(row), browser.text(row))
+        look(browser, f"No control daemon runs on node {stopped}", "#banner")
+        visit(browser, "view=overview")
+        look(browser, "Every log works, with \\d warning[^]*DAEMON DOWN", ".verdict")
+        for node in {1, 2, 3} - {watcher}:
+            nodes.kill(node)
+        look(browser, "No log is working[^]*until the control log is back", ".verdict")
+        check("continue" not in browser.text(".verdict") and "works" not in browser.text(".verdict"), browser.text(".verdict"))
+
+
 if __name__ == "__main__":
-    tap.run([at_a_glance, microseconds, live, away, verdicts, truth, hundreds, addresses, polling, silence, broken, times, events, replace, refusal,
-             problem, manage, widths, contrast, keyboard, motion, alone, clicks, real_members, real_logs], stage)
+    tap.run([at_a_glance, microseconds, rounding, live, away, verdicts, truth, hundreds, addresses, polling, silence, broken, times, events, replace, refusal,
+             late_answer, deleted, problem, manage, widths, contrast, keyboard, motion, alone, clicks, real_members, real_logs,
+             real_units, real_coordination, real_failures], stage)

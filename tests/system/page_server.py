@@ -20,7 +20,7 @@ TYPES = {".css": "text/css", ".html": "text/html", ".js": "text/javascript",
          ".svg": "image/svg+xml", ".LICENSE": "text/plain"}
 POLICY = ("default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
           "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'")
-STAGES = {"rx": (6.1, 41), "batch": (11.8, 96), "disk": (131, 402), "quorum": (168, 514),
+STAGES = {"rx": (6.1, 41), "batch": (11.8, 96), "disk": (131, 502), "quorum": (168, 514),
           "ack": (2.4, 19)}
 SETTINGS = {"properties": {"retention_bytes": {"title": "Keep the newest", "description": "0: no bound"},
                            "retention_age_ms": {"title": "Keep for", "description": "0: no bound"}}}
@@ -56,6 +56,8 @@ class World:
         self.draining, self.balance, self.frozen, self.control = set(), True, False, True
         self.warnings, self.events, self.operations = [], [], []
         self.cut = False  # answers break off in the middle
+        self.saving = threading.Event()  # while it is clear, changes of logs get no answer
+        self.saving.set()
         self.node_facts, self.replica_facts = {}, {}  # by node, by (group, node): what status says of them instead
         self.next_group, self.changed = 65536, time.monotonic()
         self.taken_ms = int(time.time() * 1000)
@@ -224,6 +226,12 @@ def consumer_group(log):
     return {"log": log, "group": "billing", "members": 1, **lag, "partitions": [{"partition": 0, "offset": 7, "member": "kafka", **lag}]}
 
 
+def coordination(world, _request):
+    return {"taken_ms": world.taken_ms, "unanswered_logs": 1, "logs": [
+        {"log": "orders", "holder": {"name": "10.0.0.5:8080", "epoch": 7, "lease_ms": 5000}, "machine": None},
+        {"log": "audit", "holder": None, "machine": {"state": "unattended", "instances": 0}}]}
+
+
 def control_members(world, _request):
     return {"log": "_control", "partitions": [{
         "log": "_control", "partition": 0, "group": 0, "leader": world.control_log.leader,
@@ -342,7 +350,7 @@ def make_log(world, request):
 def alter_log(world, request):
     if request.dry:
         return {**log_of(world, request.parts[0]), "loss": None}
-    world.logs[request.parts[0]].update(request.body)
+    world.logs[request.parts[0]].update({name: {"2G": 2 << 30}[text] for name, text in request.body.items()})  # real daemons test the units
     world.record("log.alter", {"name": request.parts[0], **request.body})
     return log_of(world, request.parts[0])
 
@@ -380,6 +388,7 @@ ROUTES = [(method, re.compile(f"^{path}$"), handler) for method, path, handler i
     ("GET", "/v1/nodes", nodes),
     ("GET", "/v1/quotas", lambda *_: {"quotas": [{"name": "client-id=etl", "append_rate": None, "read_rate": 1 << 20}]}),
     ("GET", "/v1/transactions", lambda world, _: {"transactions": []}),
+    ("GET", "/v1/coordination", coordination),
     ("GET", "/v1/login", lambda world, _: {"cluster": "warehouse", "secured": False, "providers": []}),
     ("GET", "/v1/logs", lambda world, _: {"logs": [log_of(world, name) for name in world.logs]}),
     ("GET", "/v1/operations",
@@ -461,6 +470,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 continue
             self.parts, self.status = match.groups(), 200
             self.dry = self.query.get("dry_run") == "1"
+            if method != "GET" and not self.dry:
+                self.world.saving.wait(60)
             try:
                 with self.world.lock:
                     self.world.advance()

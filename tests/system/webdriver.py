@@ -96,6 +96,19 @@ class Browser:
     def open(self, url):
         self._command("url", {"url": url})
 
+    def new_tab(self):
+        """Open an empty tab, and switch to it. Returns the handles of the previous tab and of this one."""
+        tabs = self._command("window", method="GET"), self._command("window/new", {"type": "tab"})["handle"]
+        self.switch(tabs[1])
+        return tabs
+
+    def switch(self, tab):
+        self._command("window", {"handle": tab})
+
+    def close_tab(self, then):
+        self._command("window", method="DELETE")
+        self.switch(then)
+
     def run(self, script, *arguments):
         """Run JavaScript in the page; what it returns."""
         return self._command("execute/sync", {"script": script, "args": list(arguments)})

@@ -2,9 +2,9 @@
  * Who looks at the page and what they may see: the way in, and their name. The page asks beforehand
  * what it may do, and so leaves no refusals in the audit log.
  */
-import {get, Problem} from './api.js';
+import {get, logPath, Problem} from './api.js';
 import {byId, fill, h} from './dom.js';
-import {readAddress, route} from './route.js';
+import {link, readAddress, route} from './route.js';
 import {arrive, isLoggedIn, logIn, logOut} from './session.js';
 import {either, list, sentence} from './units.js';
 
@@ -13,19 +13,75 @@ const EVERY_MS = 5000;
 let login = null;   // of /v1/login
 let who = null;     // of /v1/whoami
 let failure = null; // why a login did not come about, or has ended
-let asked_at = -Infinity;
+let missing = null; // {route, status}: the daemon's 403 or 404 for the log of that visit
+let asked = {at: -Infinity};
+const withheld = new CSSStyleSheet();
 
 const RESOURCES = ['nodes', 'services', 'audit', 'identity'];
 /* A view needs one of its rights. The views that are not named need `nodes`. */
-const NEEDS = {log: ['logs'], group: ['logs'], services: ['services'], access: ['identity', 'audit']};
+const NEEDS = {logs: ['logs'], log: ['logs'], group: ['logs'], services: ['services'], access: ['identity', 'audit', 'nodes']};
 
-/** What may be asked for. With `logs`, the daemon still decides for each log. */
-export const may = {nodes: true, logs: true, services: false, audit: false, identity: false};
+/** What may be asked for. With `logs`, the daemon still decides for each log. `lag` is of the open log. */
+export const may = {nodes: true, logs: true, lag: true, services: false, audit: false, identity: false};
 
-const needs = () => NEEDS[route.view] ?? ['nodes'];
-export const maySeeView = () => needs().some(right => may[right]);
+const needs = view => NEEDS[view] ?? ['nodes'];
+const maySee = view => needs(view).some(right => may[right]);
+const isMissing = () => missing?.route === route;
+export const maySeeView = () => maySee(route.view) && !isMissing();
 
-const mayRead = async resource => (await get(`/v1/can-i?verb=read&resource=${resource}`)).allowed;
+/* Whether each button (data-do) may be offered, by the rules of the routes that it calls. */
+function offers(can, {log, group}) {
+	const any = async (...answers) => (await Promise.all(answers)).includes(true);
+	const [ofNodes, ofLog] = [can('admin', {resource: 'nodes'}), log && can('admin', {log})];
+
+	return {
+		'drain': ofNodes, 'resume': ofNodes, 'balance': ofNodes, 'alter-log': ofLog,
+		'members': any(ofNodes, ofLog), 'cancel': any(ofNodes, ofLog),
+		'make-log': any(can('admin', {resource: 'logs'}), can('create', {resource: 'logs'})),
+		'reset-group': log && group && can('read', {log}).then(reads => reads && can('consume', {consumer_group: group})),
+	};
+}
+
+/* One style rule hides these buttons, whichever module draws them. */
+function withhold(actions) {
+	withheld.replaceSync(actions.map(action => `[data-do="${action}"] { display: none }`).join('\n'));
+}
+
+/* Ask what the user may do in the open view. */
+async function askRights() {
+	const visit = route;
+	const can = async (verb, object) => (await get(`/v1/can-i?${new URLSearchParams({verb, ...object})}`)).allowed;
+	const [caller, reads, refused, ...allowed] = await Promise.all([
+		get('/v1/whoami'), visit.log && can('read', {log: visit.log}),
+		Promise.all(Object.entries(offers(can, visit)).map(async ([action, answer]) => await answer ? [] : action)),
+		...RESOURCES.map(resource => can('read', {resource}))]);
+
+	who = caller;
+	RESOURCES.forEach((resource, at) => (may[resource] = allowed[at]));
+	if (visit === route) {
+		may.lag = may.nodes || reads;
+		withhold(refused.flat());
+	}
+}
+
+/**
+ * Ask for the open log, and return it; null after a failure. If it does not exist or is not the user's
+ * to see, one message replaces the view. A refused request is not repeated during a visit.
+ */
+export async function findLog() {
+	const visit = route;
+	const before = isMissing() ? missing.status : null;
+
+	if (before === 403)
+		return null;
+	const [found, status] = await get(logPath(visit.log)).then(log => [log, null], error => [null, error.status]);
+
+	if (visit === route && status !== before && (found || status === 403 || status === 404)) {
+		missing = found ? null : {route, status};
+		show();
+	}
+	return found;
+}
 
 function buttons(primary) {
 	return login.providers.map((provider, at) => h('button', {
@@ -33,24 +89,30 @@ function buttons(primary) {
 	}, !provider.built_in ? `Log in with ${provider.name}` : login.providers.length > 1 ? 'Log in with a password' : 'Log in'));
 }
 
+/* Without the control log's quorum, the daemon does not say who is logged in. */
 function person() {
-	if (!who)
+	if (!isLoggedIn())
 		return login && !login.secured && buttons(false);
-	return [h('span', {}, h('strong', {}, who.subject), ' ', h('span', {class: 'quiet'}, list(who.roles) || 'no role')),
+	return [who && h('span', {}, h('strong', {}, who.subject), ' ', h('span', {class: 'quiet'}, list(who.roles) || 'no role')),
 		h('button', {type: 'button', 'data-log-out': true}, 'Log out')];
 }
 
 function door() {
-	if (maySeeView() || !login)
-		return null;
-	if (who) {
-		return [h('h1', {}, 'You may not see this view'),
-			h('p', {}, `No role of ${who.subject} allows reading ${either(needs())}. `,
-			  h('b', {}, 'Ask an administrator for one that does, such as operator.'))];
-	}
-	if (!login.secured) {
+	if (route.view === 'access' && login && !login.secured && !who) {
 		return [h('h1', {}, 'This cluster is not secured'),
 			h('p', {}, 'Users, roles and the audit log appear here after a login. To require one, run ', h('code', {}, 'quorate auth enable'), '.')];
+	}
+	if (maySeeView() || !login)
+		return null;
+	const onward = h('p', {}, link({view: 'logs'}, 'See the logs.'));
+
+	if (isMissing() && missing.status === 404)
+		return [h('h1', {}, `There is no log ‘${route.log}’`), h('p', {}, 'It was deleted, or its name is misspelled.'), onward];
+	if (who) {
+		const right = isMissing() ? `the log ‘${route.log}’` : either(needs(route.view));
+
+		return [h('h1', {}, `You may not see this ${isMissing() ? 'log' : 'view'}`),
+			h('p', {}, `No role of ${who.subject} allows reading ${right}. `, h('b', {}, 'Ask an administrator for that right.')), onward];
 	}
 	return [h('h1', {}, `Log in to see ${login.cluster}`),
 		h('p', {class: 'ways'}, buttons(true)),
@@ -70,8 +132,10 @@ export function show() {
 	for (const part of document.querySelectorAll('[data-views]')) {
 		const {views, needs: right} = part.dataset;
 
-		part.hidden = !views.split(' ').includes(route.view) || !(right ? may[right] : maySeeView());
+		part.hidden = !views.split(' ').includes(route.view) || !maySeeView() || may[right] === false;
 	}
+	for (const tab of byId('views').children)
+		tab.hidden = !maySee(tab.hash.replace('#view=', ''));
 	byId('views').hidden = !may.logs;
 	byId('metrics').hidden = login?.secured === true; // a link carries no token
 }
@@ -80,22 +144,24 @@ async function ask() {
 	login = await get('/v1/login');
 	may.logs = isLoggedIn() || !login.secured;
 	if (isLoggedIn())
-		[who, may.nodes, may.services, may.audit, may.identity] = await Promise.all([get('/v1/whoami'), ...RESOURCES.map(mayRead)]);
+		await askRights();
 	else
 		may.nodes = may.services = !login.secured;
 }
 
+/** Whether the rights are those of another log or group than the open one. */
+export const isOutdated = () => isLoggedIn() && (asked.log !== route.log || asked.group !== route.group);
+
 /** Bring it up to date, if it is some seconds old or `now`. Of a daemon that does not answer the page tells. */
 export async function review(now) {
-	if (!now && performance.now() - asked_at < EVERY_MS)
+	if (!now && performance.now() - asked.at < EVERY_MS)
 		return;
-	asked_at = performance.now();
+	asked = {at: performance.now(), log: route.log, group: route.group};
 	try {
 		await ask();
 	} catch (error) {
 		if (!(error instanceof Problem))
 			throw error;
-		return;
 	}
 	show();
 }
@@ -123,5 +189,8 @@ export async function begin() {
 	});
 	await arrive().catch(error => (failure = error.message));
 	readAddress(); // a login returns to the view from which it began
+	document.adoptedStyleSheets = [withheld];
 	await review(true);
+	if (who && !may.nodes && route.view === 'overview') // the overview is not for this user
+		history.replaceState(null, '', '#view=logs');
 }

@@ -6,7 +6,8 @@
  * {method, path, body}; null while something is missing. With preview every change of a field asks
  * for a dry run, and the button works only for what the newest one allowed: allows(plan). learn(plan)
  * may add fields. obstacle(answer) is what keeps it from being done though the daemon has taken it.
- * done(answer) runs after the dialog has closed. previews(values) limits the preview to some values.
+ * done(answer, isAwaited) runs after the dialog has closed; isAwaited is false if the user had closed it
+ * first. previews(values) limits the preview to some values.
  *
  * A form that may destroy something names its `log`. The dialog then shows the loss that the daemon finds,
  * and confirms it only after the user has accepted it. A form that has its own confirmation gives
@@ -42,6 +43,19 @@ export function problemView(error) {
 		 h('p', {}, sentence(error.message)), error.next && h('p', {}, h('b', {}, sentence(error.next))));
 }
 
+/** Show a problem above the view. It belongs to no open dialog. */
+export function notify(error) {
+	fill(byId('notice'), problemView(error), h('button', {type: 'button', 'data-do': 'dismiss'}, 'Close'));
+}
+
+/* The daemon names a wrong value by its member in the API. A person knows the field's label. */
+function inOwnWords(error) {
+	const input = [...dialog.querySelectorAll('[data-expects]')].find(one => error.message.startsWith(`'${one.name}' has to be`));
+
+	return !input ? error : new Problem({title: `Check ‘${input.previousElementSibling.textContent}’`,
+					     detail: `it needs ${input.dataset.expects}`});
+}
+
 const hasPreview = held => form.preview && (form.previews?.(held) ?? true);
 
 const lossOf = answer => (Array.isArray(answer) ? answer[0] : answer)?.loss;
@@ -53,9 +67,7 @@ function lossView() {
 }
 
 function foresight(held) {
-	if (problem)
-		return problemView(problem);
-	if (!hasPreview(held))
+	if (problem || !hasPreview(held))
 		return null;
 	if (plan)
 		return form.preview(plan, held);
@@ -75,6 +87,7 @@ function render() {
 	const now = values(); // other fields may be there now
 
 	fill(byId('foresight'), foresight(now));
+	fill(byId('problem'), problem && problemView(inOwnWords(problem)));
 	fill(byId('loss'), lossView());
 	accepted &&= byId('accept')?.checked ?? false;
 	fill(byId('buttons'), h('button', {type: 'button', 'data-do': 'close'}, 'Close'),
@@ -135,6 +148,7 @@ async function submit(event) {
 	const wanted = form;
 	const request = wanted.request(values());
 	const {method, body} = request;
+	const isAwaited = () => form === wanted && dialog.open;
 	const path = accepted ? withQuery(request.path, `confirm=${encodeURIComponent(wanted.log)}`) : request.path;
 
 	// Whoever presses again after an answer that did not come asks for the same thing, not for a second one.
@@ -151,9 +165,17 @@ async function submit(event) {
 		if (obstacle)
 			throw new Problem({title: 'It is not ready yet', detail: obstacle,
 					   next: 'It becomes ready once that is resolved. Press the button to wait again.'});
-		dialog.close();
-		wanted.done?.(answer);
+		const was_awaited = isAwaited();
+
+		if (was_awaited)
+			dialog.close();
+		wanted.done?.(answer, was_awaited);
+		return;
 	} catch (error) {
+		if (!isAwaited()) {
+			notify(Object.assign(error, {title: `${wanted.title}: ${error.title}`}));
+			return;
+		}
 		// A loss may be newer than the last dry run. The next one shows it.
 		failed = error.code !== 'not-confirmed';
 		problem = failed ? error : null;
@@ -168,12 +190,12 @@ async function submit(event) {
 export function open(next) {
 	form = next;
 	plan = problem = sent = null;
-	waiting = failed = false;
+	waiting = failed = busy = false;
 	fill(dialog);
 	fill(dialog, h('form', {id: 'form', autocomplete: 'off'},
 		       h('h2', {id: 'dialog-title'}, form.title), form.note && h('p', {class: 'quiet'}, form.note),
-		       h('div', {id: 'fields'}), h('div', {id: 'foresight', 'aria-live': 'polite'}),
-		       h('div', {id: 'ending'}, h('div', {id: 'loss'}), h('div', {id: 'buttons', class: 'buttons'}))));
+		       h('div', {id: 'fields', class: 'fields'}), h('div', {id: 'foresight', 'aria-live': 'polite'}),
+		       h('div', {id: 'ending'}, h('div', {id: 'problem'}), h('div', {id: 'loss'}), h('div', {id: 'buttons', class: 'buttons'}))));
 	render();
 	if (!dialog.open)
 		dialog.showModal();
@@ -185,6 +207,7 @@ export const close = () => dialog.close();
 
 dialog.addEventListener('submit', submit);
 dialog.addEventListener('input', takeInput);
+dialog.addEventListener('invalid', ({target}) => target.closest('details')?.toggleAttribute('open', true), true);
 setInterval(refresh, REFRESH_MS);
 
 /* ---- fields ---- */

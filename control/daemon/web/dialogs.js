@@ -2,39 +2,52 @@
  * What buttons do: data-do names it.
  */
 import {ask, get, logPath, Problem} from './api.js';
-import {choice, close, field, open, problemView} from './dialog.js';
+import {choice, close, field, notify, open} from './dialog.js';
 import {byId, fill, h} from './dom.js';
 import {resetForm} from './groups.js';
 import {memberForm} from './members.js';
 import {engineOf, survival} from './quorum.js';
 import {go} from './route.js';
-
-function notify(problem) {
-	fill(byId('notice'), problemView(problem), h('button', {type: 'button', 'data-do': 'dismiss'}, 'Close'));
-}
+import {exactSize, exactTime} from './units.js';
 
 /* ---- logs ---- */
 
-/* By a member's name, or by its end. */
-const UNITS = {record_max_bytes: [', KiB', 1024], bytes: [', GiB', 2 ** 30], ms: [', hours', 3600000]};
+/* By the end of a member's name. The daemon parses these values, so they mean what they mean to the CLI. */
+const UNITS = {
+	bytes: {format: exactSize, placeholder: 'a size with K, M, G or T', expects: 'a size, such as 500M or 10G'},
+	ms: {format: exactTime, placeholder: 'a time with s, m, h or d', expects: 'a time with its unit, such as 90m, 36h or 7d'},
+};
 
 /* The settings of a log are the members with a title in a schema of the daemon's API. */
 async function settingsOf(schema) {
 	const members = Object.entries((await get('/openapi.json')).components.schemas[schema].properties);
 
-	return members.filter(([, {title}]) => title).map(([name, member]) =>
-		({name, ...member, unit: UNITS[name] ?? UNITS[name.split('_').pop()] ?? ['', 1]}));
+	return members.filter(([, {title}]) => title).map(([name, member]) => ({name, ...member, unit: UNITS[name.split('_').pop()]}));
 }
 
-const settingFields = (settings, log) => settings.map(({name, title, description, enum: words, unit: [unit, scale]}) => words
-	? choice(title, name, 'radio', words.filter(Boolean).map(word => [word, word, {checked: word === (log?.[name] ?? words[0])}]))
-	: field(title + unit, name, {type: 'number', min: 0, step: 'any', inputmode: 'decimal', placeholder: log ? 0 : 'default',
-				     value: log?.[name] ? log[name] / scale : ''}, description));
+/* What a setting's field holds before the user changes it. */
+function initial({name, enum: words, unit}, log) {
+	if (words)
+		return log?.[name] ?? words[0];
+	return log?.[name] ? (unit?.format ?? String)(log[name]) : '';
+}
 
-/* Only changed members are sent, so that the others keep their values. A new log's empty fields get the defaults. */
-const changed = (settings, values, log) => Object.fromEntries(settings.map(({name, enum: words, unit: [, scale]}) =>
-	[name, words ? values[name]?.[0] : Math.round(Number(values[name]?.[0] || 0) * scale)]
-).filter(([name, value]) => log ? value !== log[name] : values[name]?.[0]));
+function settingField(setting, log) {
+	const {name, title, description, enum: words, unit} = setting;
+	const value = initial(setting, log);
+
+	if (words)
+		return choice(title, name, 'radio', words.filter(Boolean).map(word => [word, word, {checked: word === value}]));
+	return field(title, name, {value, ...unit ? {spellcheck: 'false', placeholder: unit.placeholder, 'data-expects': unit.expects}
+						  : {type: 'number', min: 0, placeholder: 'default'}}, description);
+}
+
+/* Only changed members are sent, so that the others keep their values. An emptied field means 0. */
+const changed = (settings, values, log) => Object.fromEntries(settings.flatMap(setting => {
+	const text = values[setting.name]?.[0].trim() ?? initial(setting, log);
+
+	return text === initial(setting, log) ? [] : [[setting.name, text && (setting.enum || setting.unit) ? text : Number(text)]];
+}));
 
 /* A dry run says what another engine or commit quorum would survive. */
 const rulesPreview = (settings, log) => ({
@@ -48,8 +61,8 @@ const rulesPreview = (settings, log) => ({
 
 const NAME = '[A-Za-z0-9._][A-Za-z0-9._\\-]{0,248}';
 
-function makeForm(view, settings) {
-	const most = view.status.nodes.length;
+function makeForm(settings) {
+	const number = (title, name, max, hint) => field(title, name, {type: 'number', min: 1, max, placeholder: 'default'}, hint);
 
 	return {
 		title: 'Create a log',
@@ -57,21 +70,18 @@ function makeForm(view, settings) {
 		fields: () => [
 			field('Name', 'log', {required: true, pattern: NAME, maxlength: 249, spellcheck: 'false'},
 			      'letters, digits, dots, dashes, underscores'),
-			field('Partitions', 'partitions', {type: 'number', min: 1, max: 1024, placeholder: 'default'},
-			      'each has an order of its own'),
-			choice('Replicas', 'replicas', 'radio', [1, 2, 3, 4, 5, 6, 7].filter(number => number <= most).map(number =>
-				[number, String(number), {checked: number === Math.min(3, most)}])),
-			settingFields(settings),
+			h('details', {'data-key': 'more'}, h('summary', {}, 'Partitions, retention and other settings'), h('div', {class: 'fields'},
+			  number('Partitions', 'partitions', 1024, 'each has an order of its own'),
+			  number('Replicas', 'replicas', 7, 'by default 3, or all nodes if there are fewer'),
+			  settings.map(setting => settingField(setting)))),
 		],
 		request: values => new RegExp(`^${NAME}$`).test(values.log?.[0]) ? {
 			method: 'POST', path: '/v1/logs',
 			body: {log: values.log[0], partitions: Number(values.partitions[0]) || undefined,
-			       // A number would keep the log so small when the cluster grows.
-			       replicas: most < 3 && Number(values.replicas[0]) === most ? undefined : Number(values.replicas[0]),
-			       ...changed(settings, values)},
+			       replicas: Number(values.replicas[0]) || undefined, ...changed(settings, values)},
 		} : null,
 		verb: () => 'Create the log',
-		done: ({log}) => go({log}),
+		done: ({log}, isAwaited) => isAwaited && go({log}),
 		obstacle: log => log.partitions.find(partition => partition.obstacle)?.obstacle,
 	};
 }
@@ -81,7 +91,7 @@ function alterForm(log, settings) {
 		title: `Settings of ${log.log}`,
 		log: log.log,
 		...rulesPreview(settings, log),
-		fields: () => [settingFields(settings, log),
+		fields: () => [settings.map(setting => settingField(setting, log)),
 			       log.managed && h('button', {type: 'button', class: 'danger', 'data-do': 'delete-log',
 							   'data-log': log.log}, 'Delete this log…')],
 		request: values => Object.keys(changed(settings, values, log)).length
@@ -103,8 +113,9 @@ function deleteForm(name) {
 			? {method: 'DELETE',
 			   path: `${logPath(name)}?confirm=${encodeURIComponent(name)}${values.force ? '&force=1' : ''}`}
 			: null,
-		done({warning}) {
-			go({view: 'logs'});
+		done({warning}, isAwaited) {
+			if (isAwaited)
+				go({view: 'logs'});
 			if (warning)
 				notify(new Problem({title: `${name} was deleted, but that is not confirmed`, detail: warning}));
 		},
@@ -147,7 +158,7 @@ async function tell(promise) {
 
 const ACTIONS = {
 	'members': ({log}, view) => open(memberForm(log, view)),
-	'make-log': (_, view) => view.status && tell(settingsOf('NewLog').then(settings => open(makeForm(view, settings)))),
+	'make-log': () => tell(settingsOf('NewLog').then(settings => open(makeForm(settings)))),
 	'alter-log': ({log}, view) => tell(settingsOf('Retention').then(settings =>
 		open(alterForm(view.logs.find(one => one.log === log), settings)))),
 	'delete-log': ({log}) => open(deleteForm(log)),

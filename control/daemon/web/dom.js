@@ -38,7 +38,7 @@ function isAlike(present, wanted) {
 
 function morphAttributes(present, wanted) {
 	for (const {name} of [...present.attributes]) {
-		if (name !== 'style' && !wanted.hasAttribute(name))
+		if (name !== 'style' && name !== 'open' && !wanted.hasAttribute(name)) // the user opens <details>
 			present.removeAttribute(name);
 	}
 	for (const {name, value} of wanted.attributes) {

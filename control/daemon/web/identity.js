@@ -3,7 +3,7 @@
  */
 import {panel} from './panel.js';
 import {table} from './table.js';
-import {size} from './units.js';
+import {exactSize} from './units.js';
 
 const PAUSE_MS = 4000;
 
@@ -25,7 +25,7 @@ const panelOf = ([kind, columns]) => panel(kind, () => `/v1/${kind}`, answer => 
 	label: kind, prefix: `${kind}-`, keyOf: one => one.name, empty: `There are no ${kind}.`,
 	columns: [column('name', 'Name', one => one.name), ...columns],
 }, answer[kind]), () => PAUSE_MS);
-const rate = (name, title) => ({name, title, isFigure: true, value: quota => quota[name], show: quota => quota[name] ? `${size(quota[name])}/s` : '–'});
+const rate = (name, title) => ({name, title, isFigure: true, value: quota => quota[name], show: quota => quota[name] ? `${exactSize(quota[name])}/s` : '–'});
 
 export const panels = Object.entries(COLUMNS).map(panelOf);
 export const quotas = panelOf(['quotas', [rate('append_rate', 'Appends'), rate('read_rate', 'Reads')]]);

@@ -9,14 +9,14 @@ import {isExpected, stateOf} from './nodes.js';
 import {engineOf, isOwn, isPlain, isUnhealthy, survival} from './quorum.js';
 import {link} from './route.js';
 import {table} from './table.js';
-import {bytes, count, list, size, span, whole} from './units.js';
+import {bytes, count, exactSize, exactTime, list, size, whole} from './units.js';
 
 const BEHIND_BYTES = 2 ** 20; // less is under way all the time, and no hindrance
 const WORDS = {leader: 'leads', follower: 'follows', learner: 'learns', standby: 'waits'};
 
 function retention(log) {
-	const bounds = [log.retention_bytes ? size(log.retention_bytes) : null,
-			log.retention_age_ms ? span(log.retention_age_ms / 1000) : null].filter(Boolean);
+	const bounds = [log.retention_bytes ? exactSize(log.retention_bytes) : null,
+			log.retention_age_ms ? exactTime(log.retention_age_ms) : null].filter(Boolean);
 
 	if (log.compaction === 'on' || log.compaction === 'with-retention')
 		return `keeps each key's newest record${log.compaction !== 'on' && bounds.length ? `, within ${bounds.join(' or ')}` : ''}`;
@@ -114,7 +114,7 @@ export const titleOf = log => isOwn(log) ? `${log.slice(1)} log` : log;
 /* ---- one log ---- */
 
 function notes(log, partitions) {
-	return [log && retention(log), partitions.some(p => p.durability === 'memory') && h('b', {class: 'bad'}, ' not durable'),
+	return [log && retention(log), [log, ...partitions].some(one => one?.durability === 'memory') && h('b', {class: 'bad'}, ' not durable'),
 		rulesOf(log) && h('span', {class: 'rules'}, rulesOf(log))];
 }
 
@@ -148,14 +148,16 @@ function partitionHead({nodes}) {
 		 nodes.map(node => h('th', {scope: 'col', class: `place ${stateOf(node).style}`}, `Node ${node.node}`)));
 }
 
-/** @param view  {status, partitions, logs, pace} */
+/** @param view  {status, partitions, logs, pace}; without `read` on nodes it has only `logs`. */
 export function showLog(view, name) {
 	const log = !isOwn(name) && view.logs.find(one => one.log === name);
 	const partitions = view.partitions.filter(p => p.log === name);
 	const button = (action, text) => h('button', {type: 'button', 'data-do': action, 'data-log': name}, text);
 
-	fill(byId('log-buttons'), log && partitions.length > 0 && [button('members', 'Members…'), button('alter-log', 'Settings…')]);
+	fill(byId('log-buttons'), log && [partitions.length > 0 && button('members', 'Members…'), button('alter-log', 'Settings…')]);
 	fill(byId('log-notes'), notes(log, partitions));
+	if (!view.status)
+		return;
 	fill(byId('partitions-head'), partitionHead(view.status));
 	fill(byId('partitions'), partitions.map(p => rowOf(p, view)).map(row => kept(`g${row.group}`, JSON.stringify(row), () => makeRow(row))));
 }
@@ -185,6 +187,28 @@ const columnsOf = ({nodes}) => [
 /* "ord" finds orders, and so do "orders/1" and the number of that partition's group. */
 const isFound = (row, wanted) => titleOf(row.name).toLowerCase().includes(wanted) ||
 	row.partitions.some(p => p.name.toLowerCase() === wanted || String(p.group) === wanted);
+
+const STATES = {down: ['no leader', 'bad'], degraded: ['degraded', 'warn'], ok: ['working', 'good']}; // the worst first
+const healthOf = ({partitions}) => STATES[Object.keys(STATES).find(health => partitions.some(p => p.health === health))];
+
+/* A sum over the partitions; unknown if no replica of one answers. */
+function total(name, title, figure, format) {
+	const value = ({partitions}) => partitions.reduce((sum, p) => sum + figure(p), 0);
+
+	return {name, title, isFigure: true, value, show: log => log.partitions.some(p => p.end === null) ? '–' : format(value(log))};
+}
+
+/* What /v1/logs says, for a user who may not read the nodes' status. */
+const PLAIN_COLUMNS = [
+	{name: 'name', title: 'Log', value: log => log.log, show: log => [link({log: log.log}, log.log), ' ', h('small', {}, notes(log, []))]},
+	{name: 'partitions', title: 'Partitions', isFigure: true, value: log => log.partitions.length},
+	total('count', 'Records', p => p.end - p.start, whole),
+	total('size', 'On disk', p => p.log_bytes, bytes),
+	{name: 'failures', title: 'State', value: log => healthOf(log)[0], show: log => h('span', {class: healthOf(log)[1]}, healthOf(log)[0])},
+];
+
+export const plainLogTable = logs => table({label: 'Logs', columns: PLAIN_COLUMNS, keyOf: log => log.log,
+					    empty: 'Your roles cover no existing log. Ask an administrator for a right on the log that you need.'}, logs);
 
 /** A row has a log's sums, and says what its weakest partition survives. */
 export function logTable(view) {

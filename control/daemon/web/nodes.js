@@ -42,11 +42,20 @@ function serviceOf({node}, {operations, partitions}) {
 	return drain?.state === 'done' && !votes ? 'drained' : 'out of service';
 }
 
+function daemonOf({node}, control) {
+	const {address, silent} = control?.nodes.find(one => one.node === node) ?? {};
+
+	if (silent)
+		return h('span', {class: 'warn'}, 'control daemon down');
+	return [control?.node === node ? 'this page'
+		: address && h('a', {href: `${location.protocol}//${address}/`, 'aria-label': `Page of node ${node}`}, 'its page'),
+		control?.controller === node && h('span', {class: 'quiet'}, ', carries out operations')];
+}
+
 function row(node, view) {
 	const {status: {control}, nodes: all} = view;
 	const more = all.find(one => one.node === node.node);
 	const draining = more?.draining;
-	const page = control?.nodes.find(one => one.node === node.node)?.address;
 	const {style, word} = stateOf(node);
 	const condition = conditionOf(node);
 
@@ -58,9 +67,7 @@ function row(node, view) {
 		 h('td', {}, cores(node)),
 		 h('td', {class: 'condition'}, condition.length ? condition : '–'),
 		 h('td', {}, more && node.state !== 'away' ? `leads ${more.leads} of ${more.hosts}` : '–'),
-		 h('td', {}, control?.node === node.node ? 'this page'
-			     : page && h('a', {href: `${location.protocol}//${page}/`, 'aria-label': `Page of node ${node.node}`}, 'its page'),
-		   control?.controller === node.node && h('span', {class: 'quiet'}, ', carries out operations')),
+		 h('td', {}, daemonOf(node, control)),
 		 h('td', {class: 'buttons'}, h('button', {
 			 type: 'button', 'data-do': draining ? 'resume' : 'drain', 'data-node': node.node,
 			 'aria-label': draining ? `Put node ${node.node} back into service` : `Drain node ${node.node}`,

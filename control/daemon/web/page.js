@@ -6,6 +6,7 @@ import * as access from './access.js';
 import {failedChecks, follow, get, Problem, withFullNames} from './api.js';
 import * as audit from './audit.js';
 import * as charts from './charts.js';
+import * as coordination from './coordination.js';
 import {close} from './dialog.js';
 import {act} from './dialogs.js';
 import {byId, fill, h} from './dom.js';
@@ -13,8 +14,9 @@ import {election} from './election.js';
 import * as groups from './groups.js';
 import {event, operations as operationList, withEvent} from './history.js';
 import * as identity from './identity.js';
-import {logTable, showLog, titleOf} from './logs.js';
+import {logTable, plainLogTable, showLog, titleOf} from './logs.js';
 import {balance, nodes as nodeTable} from './nodes.js';
+import {panel} from './panel.js';
 import {isOwn, Pace, partitionsOf} from './quorum.js';
 import * as records from './records.js';
 import {amend, readAddress, route} from './route.js';
@@ -74,7 +76,7 @@ async function askLogs(status) {
 }
 
 async function askLog(status) {
-	const found = await (isOwn(route.log) ? askControlLog(status) : records.look());
+	const found = await (isOwn(route.log) ? askControlLog(status) : await records.look() ?? access.findLog());
 
 	return found && {logs: [...view.logs.filter(log => log.log !== found.log), found]};
 }
@@ -87,6 +89,19 @@ async function askNodes(status) {
 }
 
 const askChecks = async status => ({checks: await controlChecks(status)});
+
+/* ---- without the right to read the status ---- */
+
+const plainLogs = panel('logs', () => '/v1/logs', ({logs}) => plainLogTable(logs));
+
+async function lookAtLog(visit) {
+	const found = await records.look() ?? await access.findLog();
+
+	if (found && visit === route) {
+		Object.assign(view, {status: null, partitions: [], logs: [found]});
+		showLog(view, found.log);
+	}
+}
 
 /* ---- what each view draws ---- */
 
@@ -120,11 +135,12 @@ const VIEWS = {
 		transactions.look(); // not awaited: a node that is down delays the answer
 		return access.may.services && services.alarm();
 	}},
-	logs: {title: () => 'Logs', asks: [askLogs], draw: () => fill(byId('logs'), logTable(view))},
+	logs: {title: () => 'Logs', asks: [askLogs], draw: () => fill(byId('logs'), logTable(view)), panels: () => access.may.nodes ? [] : [plainLogs]},
 	log: {title: () => titleOf(route.log), tab: 'logs', asks: [askLog, askOperations], draw: drawLog,
-	      panels: () => isOwn(route.log) ? [] : [election, groups.ofLog], look: () => !access.may.nodes && records.look()},
+	      panels: () => isOwn(route.log) ? [] : [election, ...access.may.lag ? [groups.ofLog] : []], look: () => !access.may.nodes && lookAtLog(route)},
 	groups: {title: () => 'Consumer groups', panels: () => [groups.ofCluster]},
-	group: {title: () => route.group, tab: 'groups', panels: () => [groups.one]},
+	group: {title: () => route.group, tab: 'groups', panels: () => [groups.one], look: access.findLog},
+	coordination: {title: () => 'Elections and state machines', panels: () => [coordination.all]},
 	nodes: {title: () => 'Nodes', asks: [askNodes, askOperations], draw: drawNodes},
 	services: {title: () => 'Services', look: services.look},
 	access: {title: () => 'Access', panels: () => [...access.may.identity ? identity.panels : [], ...access.may.nodes ? [identity.quotas] : [], audit]},
@@ -183,7 +199,7 @@ function showState() {
 
 /* While the daemon is silent, a view shows the last picture, which another view may have fetched. */
 function draw() {
-	if (view.status && (view.route === route || view.problem) && !document.hidden)
+	if (view.status && access.may.nodes && (view.route === route || view.problem) && !document.hidden)
 		VIEWS[route.view].draw?.();
 }
 
@@ -209,10 +225,16 @@ async function watch(visit) {
 	while (visit === route) {
 		const begun = performance.now();
 
+		if (access.isOutdated())
+			await access.review(true);
+		if (visit !== route)
+			return;
 		access.review();
-		if (access.maySeeView() || visit.view === 'access') { // each panel of that view checks its own right
-			panels?.().forEach(panel => panel.look()); // not awaited: a log without a quorum answers late
+		if (access.maySeeView()) {
+			panels?.().forEach(one => one.look()); // not awaited: a log without a quorum answers late
 			await Promise.all([asks && access.may.nodes && look(visit).then(show), lookAlone?.()]);
+		} else if (visit.log && access.may.logs) {
+			await access.findLog(); // it may be created again
 		}
 		if (visit !== route)
 			return;
@@ -259,7 +281,7 @@ function enter() {
 function rearrange(parameters) {
 	amend({...Object.fromEntries(Object.keys(route).filter(name => name.endsWith('page')).map(name => [name, ''])), ...parameters});
 	draw();
-	VIEWS[route.view].panels?.().forEach(panel => panel.show());
+	VIEWS[route.view].panels?.().forEach(one => one.show());
 }
 
 function listen() {

@@ -60,6 +60,8 @@ export function partitionsOf(status, logs) {
 			log_bytes: Math.max(0, ...group.replicas.map(r => r.log_bytes)),
 			term: Math.max(0, ...group.replicas.map(r => r.term)),
 			present, needed, irreplaceable,
+			// A leader keeps its role for an election timeout after it has lost its quorum.
+			stopped: group.leader === null || voters.filter(node => replicas.has(node)).length < commit,
 			survives: irreplaceable ? 0 : spare, // more failures of any voters; below 0: appends have stopped
 			critical: present.length > commit && group.leader ? [group.leader] : present, // when none may fail
 		};

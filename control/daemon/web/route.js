@@ -4,7 +4,7 @@
  */
 import {h} from './dom.js';
 
-const VIEWS = ['logs', 'groups', 'nodes', 'services', 'access'];
+const VIEWS = ['logs', 'groups', 'coordination', 'nodes', 'services', 'access'];
 /* Bookmarks from the time when the page was one sheet. */
 const ANCHORS = {'#logs-title': 'logs', '#nodes-title': 'nodes', '#services-title': 'services', '#audit-title': 'access'};
 

@@ -2,11 +2,14 @@
  * The tokens of whoever is logged in: the authorization code flow with PKCE (RFC 7636) at one of the
  * providers that /v1/login names, renewal, and the end.
  *
- * Tokens are in memory while the page is shown, and in the tab's storage only between two pages. A
- * duplicated tab would else get a copy of the refresh token, whose second use ends the login.
+ * Tokens are in the memory of the open tabs, which pass them to each other, and in a tab's storage only
+ * between two pages. Each pair of tokens has a serial number. localStorage holds nothing but the lowest
+ * serial that is still valid: a renewal or a logout raises it, and so voids every copy, even that of a tab
+ * which shows another page now. The second use of a refresh token ends the login, so a lock guards it.
  */
 const PATIENCE_MS = 15000;
 const HOME = `${location.origin}/`;
+const TABS_MS = 500; // how long a new tab waits for the others; a later answer reloads it
 const EARLY = 0.8; // of its life: then a token is renewed
 
 function take(name) {
@@ -22,9 +25,66 @@ function take(name) {
 
 const keep = (name, value) => sessionStorage.setItem(name, JSON.stringify(value));
 
-let session = take('session'); // {provider, access, refresh, renew_at}
-let renewing = null;
+const pause = ms => new Promise(done => setTimeout(done, ms));
 
+function lowestSerial() {
+	try {
+		return Number(localStorage.getItem('serial'));
+	} catch {
+		return 0;
+	}
+}
+
+const isValid = tokens => tokens !== null && tokens.serial >= lowestSerial();
+const tabs = new BroadcastChannel('session');
+let session = [take('session')].find(isValid) ?? null; // {provider, access, refresh, renew_at, serial}
+let renewing = null;
+let has_arrived = false;
+let replaced = Promise.withResolvers(); // resolves when other tokens come
+
+/* Void all existing tokens. Returns the serial for the next ones. */
+function nextSerial() {
+	const serial = Math.max(lowestSerial(), session?.serial ?? 0) + 1;
+
+	localStorage.setItem('serial', serial);
+	return serial;
+}
+
+function adopt(tokens) {
+	session = tokens;
+	replaced.resolve();
+	replaced = Promise.withResolvers();
+}
+
+function publish(tokens) {
+	adopt({...tokens, serial: nextSerial()});
+	tabs.postMessage({tokens: session});
+}
+
+/* Start again without tokens, so that nothing stays on the screen. */
+function forget(why) {
+	adopt(null);
+	if (why)
+		keep('ended', why);
+	location.replace(HOME);
+}
+
+function askTabs(wait_ms) {
+	tabs.postMessage({asks: true});
+	return Promise.race([replaced.promise, pause(wait_ms)]);
+}
+
+tabs.addEventListener('message', ({data: {asks, tokens, ended, why}}) => {
+	if (asks && isValid(session)) {
+		tabs.postMessage({tokens: session});
+	} else if (tokens && isValid(tokens) && tokens.serial > (session?.serial ?? 0)) {
+		if (has_arrived && !session)
+			location.reload(); // it shows what a stranger may see
+		adopt(tokens);
+	} else if (session?.serial < ended) {
+		forget(why);
+	}
+});
 addEventListener('pagehide', () => session && keep('session', session));
 addEventListener('pageshow', ({persisted}) => persisted && location.reload());
 
@@ -79,14 +139,16 @@ export async function logIn(provider, needs_iss) {
 	location.assign(url);
 }
 
-/** Take what a provider has sent the browser back with, if it has. Throws an Error where a login failed or ended. */
-export async function arrive() {
+async function receiveLogin() {
 	const [back, attempt, ended] = [new URLSearchParams(location.search), take('attempt'), take('ended')];
 
 	if (ended)
 		throw new Error(ended);
-	if (!back.has('code') && !back.has('error'))
+	if (!back.has('code') && !back.has('error')) {
+		if (!session && lowestSerial() > 0)
+			await askTabs(TABS_MS);
 		return;
+	}
 	history.replaceState(null, '', HOME + (attempt?.hash ?? ''));
 	if (!attempt || back.get('state') !== attempt.state)
 		throw new Error('that login was not started in this tab');
@@ -94,34 +156,58 @@ export async function arrive() {
 		throw new Error(`the answer does not say by 'iss' that it is from ${attempt.provider.issuer}`);
 	if (back.has('error'))
 		throw new Error(back.get('error_description') ?? back.get('error'));
-	session = await grant(attempt.provider, {grant_type: 'authorization_code', code: back.get('code'),
-						 redirect_uri: HOME, code_verifier: attempt.verifier});
+	publish(await grant(attempt.provider, {grant_type: 'authorization_code', code: back.get('code'),
+					       redirect_uri: HOME, code_verifier: attempt.verifier}));
 }
 
-/** Begin anew, so that nothing stays on the screen. `why` is shown there. */
+/** Take the login that a provider has sent back, or that another tab has. Throws an Error where a login failed or ended. */
+export const arrive = () => receiveLogin().finally(() => (has_arrived = true));
+
+/** End the login in all tabs. They show `why`. */
 export function end(why) {
-	session = null;
-	if (why)
-		keep('ended', why);
-	location.replace(HOME);
+	tabs.postMessage({ended: nextSerial(), why});
+	forget(why);
 }
 
-export async function logOut() {
-	await renewing;
-	const {provider, access, refresh} = session;
+/*
+ * Call `spend` with the current tokens, in one tab at a time. Resolves when that has ended, or when other
+ * tokens have come. The lock on spent tokens stays for a while, because it could overtake the message.
+ */
+function exclusively(spend) {
+	const [old, tried] = [session, Promise.withResolvers()];
+
+	navigator.locks.request(`tokens ${old.serial}`, async () => {
+		if (session === old && !isValid(old)) // this tab has slept
+			await askTabs(PATIENCE_MS);
+		if (session === old)
+			await (isValid(old) ? spend(old) : forget());
+		tried.resolve();
+		if (session !== old)
+			await pause(PATIENCE_MS);
+	}).catch(tried.reject);
+	return Promise.race([tried.promise, replaced.promise]);
+}
+
+async function revoke({provider, access, refresh}) {
 	const revoked = !provider.revocation_endpoint ||
 			await post(provider.revocation_endpoint, provider, {token: refresh ?? access}).then(({ok}) => ok, () => false);
 
-	end(!revoked && `this tab has forgotten its tokens, but ${provider.name} did not revoke them: end the login there`);
+	end(!revoked && `this browser has forgotten its tokens, but ${provider.name} did not revoke them: end the login there`);
 }
+
+export async function logOut() {
+	while (session) // another tab may renew the tokens first
+		await exclusively(revoke);
+}
+
+const refreshTokens = old => grant(old.provider, {grant_type: 'refresh_token', refresh_token: old.refresh})
+	.then(next => session === old && publish(next), error => error.final && session === old && end(error.message));
 
 /** Get another token, one request at a time. @return whether the old one's place was taken or may yet be. */
 export async function renew() {
 	if (!session?.refresh)
 		return false;
-	renewing ??= grant(session.provider, {grant_type: 'refresh_token', refresh_token: session.refresh})
-		.then(next => (session &&= next), error => error.final && end(error.message))
-		.finally(() => (renewing = null));
+	renewing ??= exclusively(refreshTokens).finally(() => (renewing = null));
 	await renewing;
 	return session !== null;
 }

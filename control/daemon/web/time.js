@@ -3,6 +3,7 @@
  *
  * rx, batch, quorum and ack follow each other. disk runs beside quorum, from the same moment on: it
  * is drawn as the part of the wait that the leader's own disk explains, the rest is the replicas'.
+ * That rest is a difference of two quantiles and no quantile itself, so the table has the whole wait.
  * The nodes give quantiles of each stage over the last seconds in which there was something; their
  * sum comes near that of an append.
  */
@@ -13,7 +14,7 @@ const PARTS = [
 	['rx', 'queue', 'until the core takes it'],
 	['batch', 'batch', 'until its batch is closed'],
 	['disk', 'disk', 'on the leader\'s own disk'],
-	['quorum', 'replicas', 'more, until a quorum has it'],
+	['quorum', 'replicas', 'until a quorum has it'],
 	['ack', 'answer', 'until the answer leaves'],
 ];
 
@@ -39,10 +40,10 @@ function bar(title, parts) {
 		 })));
 }
 
-function row([name, word, meaning], typical, slow) {
+function row([name, word, meaning], stages) {
 	return h('tr', {}, h('th', {scope: 'row'}, h('i', {class: `swatch ${name}`}), word),
 		 h('td', {class: 'meaning'}, meaning),
-		 h('td', {class: 'figure'}, micros(typical[name])), h('td', {class: 'figure'}, micros(slow[name])));
+		 h('td', {class: 'figure'}, micros(stages[name].p50)), h('td', {class: 'figure'}, micros(stages[name].p99)));
 }
 
 /* All cores that lead something, the busiest first. */
@@ -96,8 +97,8 @@ export function time({at}) {
 		h('table', {class: 'stages'},
 		  h('thead', {}, h('tr', {}, h('th', {scope: 'col'}, 'Stage'), h('th', {scope: 'col', class: 'meaning'}, ''),
 				   h('th', {scope: 'col', class: 'figure'}, 'p50'), h('th', {scope: 'col', class: 'figure'}, 'p99'))),
-		  h('tbody', {}, PARTS.map(part => row(part, typical, slow)))),
+		  h('tbody', {}, PARTS.map(part => row(part, at.core.stages_us)))),
 		h('p', {class: 'quiet note'}, `${at.name[0].toUpperCase()}${at.name.slice(1)}, over the last seconds with appends. `,
-		  'Sums of the stages\' p50, and p99.'),
+		  'The bars add up the p50 or the p99; disk and replicas overlap.'),
 	];
 }

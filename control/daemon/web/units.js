@@ -1,7 +1,12 @@
 /*
- * Figures for people: three significant digits, the unit behind a narrow space that never breaks.
+ * Figures for people. A measurement has three significant digits, and a size or a duration that was
+ * rounded begins with "≈". A setting is exact. The unit follows a narrow space that never breaks.
  */
 const SPACE = '\u202f';
+const SIZES = [[2 ** 40, 'TiB'], [2 ** 30, 'GiB'], [2 ** 20, 'MiB'], [1024, 'KiB'], [1, 'B']];
+const TIMES = [[86400000, 'd'], [3600000, 'h'], [60000, 'min'], [1000, 's'], [1, 'ms']];
+
+const marked = (text, isExact) => isExact ? text : `≈${SPACE}${text}`;
 
 function digits(value) {
 	const places = value >= 100 || value === 0 ? 0 : value >= 10 ? 1 : 2;
@@ -23,7 +28,15 @@ function scaled(value, step, units) {
 export const count = value => scaled(value, 1000, ['', 'k', 'M', 'G']);
 /** 183012: "183,012". */
 export const whole = value => value.toLocaleString('en');
-export const bytes = value => scaled(value, 1024, ['B', 'KiB', 'MiB', 'GiB', 'TiB']);
+
+/** 1536: "1.50 KiB"; 1537: "≈ 1.50 KiB". */
+export function bytes(value) {
+	const text = scaled(value, 1024, SIZES.map(([, unit]) => unit).reverse());
+	const [factor] = SIZES.find(([, unit]) => text.endsWith(unit));
+
+	return marked(text, parseFloat(text) * factor === value);
+}
+
 /** Without noughts behind the point: "10.0 GiB" is "10 GiB"; for what does not change all the time. */
 export const short = text => text.replace(/(\.\d*?)0+(?=\D|$)/, (_, kept) => kept === '.' ? '' : kept);
 export const size = value => short(bytes(value));
@@ -35,14 +48,23 @@ export function micros(value) {
 	return value < 999500 ? digits(value / 1000) + SPACE + 'ms' : digits(value / 1e6) + SPACE + 's';
 }
 
-const SPANS = [[86400, 'd'], [3600, 'h'], [60, 'min'], [1, 's']];
-
-/** Seconds: "3 d", "12 min". */
+/** Seconds: "47 h", "≈ 3 d". The unit fits at least twice, so 36 hours are never "2 d". */
 export function span(seconds) {
-	const [length, unit] = SPANS.find(([least]) => seconds >= least) ?? SPANS[3];
+	const [ms, unit] = TIMES.find(([least]) => seconds * 1000 >= Math.max(2 * least, 2000)) ?? TIMES[3];
+	const amount = seconds * 1000 / ms;
 
-	return Math.floor(seconds / length) + SPACE + unit;
+	return marked(Math.round(amount) + SPACE + unit, Number.isInteger(amount));
 }
+
+function exact(value, units) {
+	const [factor, unit] = units.find(([one]) => value % one === 0);
+
+	return `${value / factor} ${unit}`;
+}
+
+/** A setting in the largest unit that leaves no remainder, as the CLI and the API accept it: "500 MiB", "36 h". */
+export const exactSize = value => exact(value, SIZES);
+export const exactTime = ms => exact(ms, TIMES);
 
 export const clock = ms => new Date(ms).toLocaleTimeString('en-GB');
 /** A local time with its offset, as the CLI's --at and --since take it: "2026-01-31 12:00:00 +01:00". */

@@ -49,7 +49,7 @@ function several(texts, level) {
 
 function elsewhere(status) {
 	const others = status?.control?.nodes?.filter(n => n.node !== status.control.node && n.address &&
-							   n.state !== 'away') ?? [];
+							   n.state !== 'away' && !n.silent) ?? [];
 
 	return others.length ? h('p', {}, 'The same page: ', others.map((other, i) => [
 		i ? ', ' : '', h('a', {href: `${location.protocol}//${other.address}/`}, `node ${other.node}`)]))
@@ -74,13 +74,13 @@ export function verdict(view) {
 	if (view.problem)
 		return silence(view);
 	const logs = partitions.filter(p => !isOwn(p.log));
-	const idle = logs.filter(p => p.leader === null);
+	const idle = logs.filter(p => p.stopped);
 	const weakest = [' ', link({view: 'logs', sort: 'failures'}, 'See the logs.')];
 	const warnings = status.warnings.length + checks.length + isOld(view);
 
 	if (idle.length)
 		return [heading('bad', `${many(idle.length, 'partition')} cannot be appended to`),
-			h('p', {}, `${list(naming(idle.map(p => p.name)))} ${idle.length > 1 ? 'have' : 'has'} no leader. `,
+			h('p', {}, `${list(naming(idle.map(p => p.name)))} ${idle.length > 1 ? 'have' : 'has'} no leader with a quorum. `,
 			  idle.length < logs.length ? 'The other logs take appends, but an undecided transaction may hold their readers back.' : 'No log is working.', weakest)];
 	if (!status.healthy)
 		return [heading('warn', `Every log works, with ${many(status.problems.length, 'problem')}`),
@@ -94,8 +94,10 @@ export function verdict(view) {
 export function banner(view) {
 	const {status, problem, age_s} = view;
 	const text = problem?.title ?? (isOld(view) ? `The figures are ${span(age_s)} old` : status.problems[0]?.split('; ')[0]);
+	const silent = text ? [] : status.control.nodes.filter(one => one.silent).map(one => one.node);
 
-	return text && h('li', {class: 'bad'}, sentence(text), ' ', link({view: 'overview'}, 'See the overview.'));
+	return (text || silent.length > 0) && h('li', {class: text ? 'bad' : 'warn'},
+		sentence(text ?? `no control daemon runs on node ${list(silent)}`), ' ', link({view: 'overview'}, 'See the overview.'));
 }
 
 /** What is wrong, each with what to do about it. */
@@ -106,7 +108,7 @@ export function findings({status, problem, age_s, checks, partitions}) {
 		several(status.problems, 'bad'),
 		checks.map(text => finding(text, 'warn')),
 		status.control?.exists && !status.control.following &&
-			h('li', {class: 'warn'}, 'Appends continue, but nothing can be changed until the control log is back.'),
+			h('li', {class: 'warn'}, 'No log, node or role can be changed until the control log is back.'),
 		several(status.warnings, 'warn'),
 	];
 }
