@@ -78,7 +78,7 @@ def inputs(site):
       (1 << 20, "record_max_bytes"), (site.upstream.port, "port"), ("127.0.0.1", "address"), (address, "host control link"),
       (f"http://{address}", "url jwks_url service_url redirects redirect_uri"), ("1m", "since time timestamp ttl interval timeout remove_after"),
       ("start", "to"), ("one", "instance id"), ("GET", "method"), ("/x", "path health_path"), ("a=b", "header"), ("wait=1", "Prefer"),
-      ({"a": "b"}, "properties metadata figures keys"), ("text/plain", "content_type"),
+      ({"a": "b"}, "properties metadata figures keys"), ("text/plain", "content_type"), ("0:1000000", "readRecords.before"),
       ("x", "file folder getAssetInFolder.name rack public_key proof key key_field key_separator contains data body tag tags zone password token grant_type "
             "code code_verifier refresh_token client_secret Idempotency-Key reportGateway.from"),
       ("x", "cluster.name cluster.roles cluster.certificate cluster.label cluster.pattern cluster.verbs cluster.revoke cluster.scram_sha_256 "
