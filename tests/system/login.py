@@ -222,8 +222,8 @@ def tabs(on):
         before = session_of(browser)
         for tab in both:  # Both use the same refresh token at the same moment, which would end the login.
             browser.switch(tab)
-            browser.run("window.race = new BroadcastChannel('race');"
-                        "return import('/assets/session.js').then(({renew}) => { race.onmessage = () => (race.close(), renew()); })")
+            browser.run(f"const race = window.race = new BroadcastChannel('race'); race.onmessage = () => {{ race.close(); {LATER};"
+                        "document.dispatchEvent(new Event('visibilitychange')); }")  # the page polls at once
         browser.run("new BroadcastChannel('race').postMessage(0)")
         for tab in both:
             browser.switch(tab)
