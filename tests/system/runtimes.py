@@ -52,6 +52,16 @@ with quorate.Client(endpoints, cluster) as client, client.producer(log) as produ
     os._exit(0)
   assert os.waitpid(child, 0)[1] == 0 and next(consumer).value == b"child"
   assert not election.await_loss(3) and producer.append("parent").offset == 101
+  for interruption in (KeyboardInterrupt, SystemExit):  # as from a signal handler that runs while the client polls
+    def interrupt():
+      client._pump.chores.discard(interrupt)
+      raise interruption
+    try:
+      client._pump.add_chore(interrupt)
+      time.sleep(30)
+      os._exit(1)
+    except interruption:
+      producer.send("interrupted").result(30)
   print("ready", flush=True)
   time.sleep(60)
 """

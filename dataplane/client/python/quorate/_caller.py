@@ -14,7 +14,7 @@ from . import _native
 from ._errors import Error, UsageError, error_of
 from ._native import Data, Setting, to_bytes, to_text, to_unsigned
 from ._outcome import Outcome
-from ._pump import AGAIN, Pump, Resource, block
+from ._pump import AGAIN, Pump, Resource, block, pass_to_program
 
 APPLY, TIMER, DUPLICATE, FAILED, SYNCED, SAVE, LOAD, ELECTED, DEPOSED, WARNING, RESULT, ANSWER, QUERY, SWITCH = range(1, 15)
 LEAVE_S = 2.0  # then the leases expire by themselves
@@ -90,6 +90,7 @@ class Submitter(Resource):
       self._take_events()
     except BaseException as error:
       cause = None if self._is_stopping and isinstance(error, UsageError) else error
+      pass_to_program(error)
     self._release()
     if cause:
       noun = "caller" if isinstance(self, Caller) else "state machine"

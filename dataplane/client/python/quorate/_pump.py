@@ -11,6 +11,7 @@ Under gevent and eventlet, the thread is a greenlet.
 
 from __future__ import annotations
 
+import _thread
 import collections
 import contextlib
 import math
@@ -46,6 +47,20 @@ def block(steps: Coroutine[Any, Any, T]) -> T:
 def is_interruption(kind: type[BaseException] | None) -> bool:
   """True for Ctrl-C and for the cancellation of a task, after which a `with` block must end soon."""
   return kind is not None and (kind is KeyboardInterrupt or kind.__name__ == "CancelledError")  # blocking programs need not import asyncio
+
+
+def runs_signal_handlers() -> bool:
+  """True in the process's first thread, and so in all greenlets of gevent or eventlet."""
+  return threading.get_native_id() == os.getpid()
+
+
+def pass_to_program(interruption: BaseException) -> None:
+  """A signal handler raises in whichever greenlet runs. A Thread would swallow that, but a bare greenlet passes it to the main one."""
+  def throw() -> NoReturn:
+    raise interruption
+
+  if isinstance(interruption, (KeyboardInterrupt, SystemExit)) and runs_signal_handlers():
+    _thread.start_new_thread(throw, ())
 
 
 def timeout_error(timeout: float | None) -> Error:
@@ -115,7 +130,7 @@ class Pump:
     for end in (self._bell, self._rope):
       weakref.finalize(self, os.close, end).atexit = False  # not sooner: a finalizer may ring at any time
     _pumps.add(self)
-    self._thread = threading.Thread(target=self._run, args=(settings, threading.get_native_id()), name="quorate", daemon=True)
+    self._thread = threading.Thread(target=self._run, args=(settings,), name="quorate", daemon=True)
     self._thread.start()
 
   def call(self, handle: Handle | None, attempt: Callable[[], Any], timeout: float | None = None, unanswered: int = 0) -> None:
@@ -238,8 +253,8 @@ class Pump:
       raise UsageError("this object or its client is closed: open a new one")
     raise UsageError(REENTRY)
 
-  def _run(self, settings: Mapping[bytes, bytes], creator_id: int) -> None:
-    if threading.get_native_id() != creator_id:  # A greenlet shares the signal mask of its creator.
+  def _run(self, settings: Mapping[bytes, bytes]) -> None:
+    if not runs_signal_handlers():
       signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals() - {signal.SIGSEGV, signal.SIGBUS, signal.SIGABRT})  # signals must wake the main thread
     try:
       self._connect(settings)
@@ -247,10 +262,13 @@ class Pump:
         bell = sleeper.register(self._bell, selectors.EVENT_READ), selectors.EVENT_READ
         sleeper.register(self.library.quorate_fd(self.client), selectors.EVENT_READ)
         while not self._stopping:
-          wait_ms = self._turn()
-          # A greenlet continues in the child of a fork, and must not take the parent's wake-up.
-          if bell in sleeper.select(None if wait_ms < 0 else wait_ms / 1000) and not self._stopping:
-            os.read(self._bell, 4096)
+          try:
+            wait_ms = self._turn()
+            # A greenlet continues in the child of a fork, and must not take the parent's wake-up.
+            if bell in sleeper.select(None if wait_ms < 0 else wait_ms / 1000) and not self._stopping:
+              os.read(self._bell, 4096)
+          except (KeyboardInterrupt, SystemExit) as interruption:
+            pass_to_program(interruption)
     except Exception as failure:  # the callers raise it
       self._failure = failure
     with self._lock:

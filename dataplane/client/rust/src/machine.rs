@@ -72,8 +72,11 @@ impl Client {
     /// command. The settings are those of `quorate_machine_open`.
     pub fn machine<S: StateMachine>(&self, log: &str, state: S) -> Builder<Machine<S>> {
         let (connection, log) = (self.connection.clone(), log.to_owned());
-        let program = std::any::type_name::<S>().split('<').next().and_then(|path| path.rsplit("::").next()).unwrap_or_default();
-        Builder::new(async move |settings| Machine::open(connection, &log, &settings, state)).set("keep_initial", "yes").program(program)
+        let program =
+            std::any::type_name::<S>().split('<').next().and_then(|path| path.rsplit("::").next()).unwrap_or_default();
+        Builder::new(async move |settings| Machine::open(connection, &log, &settings, state))
+            .set("keep_initial", "yes")
+            .program(program)
     }
 }
 

@@ -361,7 +361,9 @@ fn describe(record: &Record) -> String {
 
 async fn serve(style: Style, arguments: Vec<String>) {
     let builder = match &arguments[..] {
-        [endpoints, cluster, timeout_ms] => Client::connect().endpoints(endpoints).cluster(cluster).set("timeout_ms", timeout_ms),
+        [endpoints, cluster, timeout_ms] => {
+            Client::connect().endpoints(endpoints).cluster(cluster).set("timeout_ms", timeout_ms)
+        }
         _ => Client::connect(),
     };
     let client = match style.finish(builder).await {

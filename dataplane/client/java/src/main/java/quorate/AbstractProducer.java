@@ -194,11 +194,13 @@ abstract class AbstractProducer extends Handle {
       closing = true;
       boolean isOver = false;
       while (!isOver) {
-        isOver = poller.awaitUninterruptibly(EXIT_LOOK_NANOS, () -> delivered == sent || !isOpen()) || worker.isExiting();
+        isOver = poller.awaitUninterruptibly(EXIT_LOOK_NANOS, () -> delivered == sent || !isOpen())
+            || worker.isExiting();
       }
       free();
       if (first && delivered != sent) {
-        throw new QuorateException(ErrorCode.IO, "the client failed, or a callback exited, before all records had a result", true, null);
+        throw new QuorateException(ErrorCode.IO,
+            "the client failed, or a callback exited, before all records had a result", true, null);
       }
       if (first && failure != null) {
         throw QuorateException.from(failure, false);

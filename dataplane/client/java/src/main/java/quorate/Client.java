@@ -113,7 +113,7 @@ public final class Client implements AutoCloseable {
     }
   }
 
-  /** The names of the state's concrete classes, from the base on. Anonymous classes and proxies have no lasting name. */
+  /** The names of the state's concrete classes, from the base on. Anonymous ones and proxies are left out. */
   private static String programOf(StateMachine state) {
     List<String> names = new ArrayList<>();
     for (Class<?> type = state.getClass(); StateMachine.class.isAssignableFrom(type); type = type.getSuperclass()) {
