@@ -253,6 +253,8 @@ def gaps(site):
     site.nodes.quorate("log", "alter", "gaps", "--compaction", "on", "--compact-every", "1s", "--yes")
     wait_for(lambda: len(places_in(log)) == 200, 120, "compaction")
     places = places_in(log)
+    early = [log.get(partition=0, before="0:40", **more) for more in ({}, {"deleted": "skip"})]
+    check(b"may lack keys" in early[0].body and early[1].status == 200, f"reads that end inside the compacted records: {early[0].body}")
     browser = load(site, "log=gaps")
     listed(browser, places[100:])
     browser.click("#records-older")

@@ -98,7 +98,7 @@ async function readLast(mine, before, count = PAGE) {
 
 	do {
 		try {
-			page = await askPage(mine, {...page ? {from: page.next, deleted: 'skip'} : {last: count}, before, limit: count - rows.length});
+			page = await askPage(mine, {...page ? {from: page.next} : {last: count}, before, deleted: 'skip', limit: count - rows.length});
 		} catch (error) {
 			if (!page || error.code !== 'held-back')
 				throw error;

@@ -176,10 +176,10 @@ void dp_consumer_retry(struct quorate_consumer *consumer)
 	for (uint32_t i = 0; i < consumer->source_count; i++) {
 		struct dp_source *source = &consumer->sources[i];
 
-		/* The outage's error may have hidden one that cannot pass. */
-		if (source->at.error != QUORATE_OK) {
-			(dp_error_may_pass(source->at.error) ? dp_source_read_again
-							     : dp_source_review)(source);
+		if (dp_error_may_pass(source->at.error)) {
+			dp_source_read_again(source);
+		} else if (source->at.error != QUORATE_OK) {
+			dp_source_review(source); /* The outage's error has hidden this one. */
 		}
 	}
 	consumer->due_ns = 0;
@@ -445,7 +445,9 @@ static int check_keys(struct quorate_consumer *consumer)
 	for (uint32_t i = 0; !consumer->settings.skips_deleted && i < consumer->source_count; i++) {
 		struct dp_source *source = &consumer->sources[i];
 
-		if (!may_lack_keys(source, consumer->settings.until))
+		if (!may_lack_keys(source, consumer->ends != NULL
+						   ? consumer->ends[source->partition]
+						   : consumer->settings.until))
 			continue;
 		source->at.error = QUORATE_OUT_OF_RANGE;
 		dp_handle_end(
