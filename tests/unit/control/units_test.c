@@ -43,8 +43,8 @@ static void spans_name_two_units(void **state)
 	assert_string_equal(ctl_units_span(307 * second).text, "5m07s");
 	assert_string_equal(ctl_units_span((qr_ns)(3 * 3600 + 12 * 60) * second).text, "3h12m");
 	assert_string_equal(ctl_units_span((qr_ns)(12 * 24 + 4) * 3600 * second).text, "12d04h");
-	assert_string_equal(ctl_units_exact_time(47 * 3600000).text, "47h");
-	assert_string_equal(ctl_units_exact_time(7 * 86400000).text, "7d");
+	assert_string_equal(ctl_units_exact_time(47 * 3600000ull).text, "47h");
+	assert_string_equal(ctl_units_exact_time(7 * 86400000ull).text, "7d");
 	assert_string_equal(ctl_units_exact_time(86400001).text, "86400001ms");
 	assert_string_equal(ctl_units_exact_bytes(1536 << 20).text, "1536 MiB");
 	assert_string_equal(ctl_units_exact_bytes(UINT64_MAX).text, "18446744073709551615 B");
