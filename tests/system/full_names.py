@@ -136,7 +136,7 @@ def groups_and_page(site):
     if webdriver.missing():
       raise tap.Skip(webdriver.missing())
     with webdriver.Browser(1440) as browser:
-      session = json.dumps({"access": site.token("client:root").removeprefix("Bearer ")})
+      session = json.dumps({"access": site.token("client:root").removeprefix("Bearer "), "serial": 1, "login": "planted"})
       browser.devtools("Page.addScriptToEvaluateOnNewDocument", source=f"sessionStorage.setItem('session', '{session}')")
       browser.open(f"http://{site.daemons.address(1)}/#log={site.local().get(path)['log']}")
       look(browser, LONG, "#title")
