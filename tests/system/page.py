@@ -688,7 +688,7 @@ def real_logs(on):
         equal(nodes.quorate("read", "orders").stdout, b"one\ntwo\n", "what was read")
         browser.click("[data-do=alter-log][data-log=orders]")
         browser.wait("document.querySelector('#dialog').open", "the dialog")
-        browser.press("1", "enter")
+        browser.press("1B", "enter")
         look(browser, "would lose about 2 of its 2 records", "#loss")
         check(browser.run("return document.querySelector('#buttons .primary').disabled"), "the button works before the loss is accepted")
         check(b'"retention_bytes": 0' in nodes.quorate("log", "alter", "orders", "--engine", "raft", "--dry-run", "-o", "json").stdout, "the log was changed")
@@ -727,6 +727,15 @@ def real_units(on):
         equal(browser.run("return document.forms.form.retention_bytes.value"), "500 MiB", "the field")
         browser.press("tab", "7")
         look(browser, "Check ‘Keep for’\\s+It needs a time with its unit", "#problem")
+        browser.press("escape")
+        open_dialog(browser, "alter-log")
+        browser.run("document.forms.form.retention_bytes.select()")
+        browser.press("500", "enter")
+        look(browser, "It needs a size with its unit", "#problem")
+        check(browser.run("return document.querySelector('#buttons .primary').disabled"), "a size without a unit can be saved")
+        browser.run("document.forms.form.retention_bytes.select()")
+        browser.press("0", "enter")
+        look(browser, "eeps everything", "#log-notes")
 
 
 def real_coordination(on):

@@ -48,12 +48,15 @@ export function notify(error) {
 	fill(byId('notice'), problemView(error), h('button', {type: 'button', 'data-do': 'dismiss'}, 'Close'));
 }
 
+const expectationOf = input => new Problem({title: `Check ‘${input.previousElementSibling.textContent}’`,
+					    detail: `it needs ${input.dataset.expects}`});
+const malformedInput = () => dialog.querySelector('[data-expects]:invalid');
+
 /* The daemon names a wrong value by its member in the API. A person knows the field's label. */
 function inOwnWords(error) {
 	const input = [...dialog.querySelectorAll('[data-expects]')].find(one => error.message.startsWith(`'${one.name}' has to be`));
 
-	return !input ? error : new Problem({title: `Check ‘${input.previousElementSibling.textContent}’`,
-					     detail: `it needs ${input.dataset.expects}`});
+	return input ? expectationOf(input) : error;
 }
 
 const hasPreview = held => form.preview && (form.previews?.(held) ?? true);
@@ -76,7 +79,7 @@ function foresight(held) {
 }
 
 function isAllowed(held) {
-	return !busy && form.request(held) !== null && (accepted || !form.log || !lossOf(plan)) &&
+	return !busy && !malformedInput() && form.request(held) !== null && (accepted || !form.log || !lossOf(plan)) &&
 	       (!hasPreview(held) || (plan !== null && (form.allows?.(plan) ?? true)));
 }
 
@@ -87,7 +90,7 @@ function render() {
 	const now = values(); // other fields may be there now
 
 	fill(byId('foresight'), foresight(now));
-	fill(byId('problem'), problem && problemView(inOwnWords(problem)));
+	fill(byId('problem'), malformedInput() ? problemView(expectationOf(malformedInput())) : problem && problemView(inOwnWords(problem)));
 	fill(byId('loss'), lossView());
 	accepted &&= byId('accept')?.checked ?? false;
 	fill(byId('buttons'), h('button', {type: 'button', 'data-do': 'close'}, 'Close'),
@@ -101,7 +104,7 @@ async function rehearse() {
 	const number = ++asked;
 	let [answer, error] = [null, null];
 
-	if (!request)
+	if (!request || malformedInput())
 		return;
 	waiting = true;
 	try {

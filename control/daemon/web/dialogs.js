@@ -14,7 +14,8 @@ import {exactSize, exactTime} from './units.js';
 
 /* By the end of a member's name. The daemon parses these values, so they mean what they mean to the CLI. */
 const UNITS = {
-	bytes: {format: exactSize, placeholder: 'a size with K, M, G or T', expects: 'a size, such as 500M or 10G'},
+	bytes: {format: exactSize, placeholder: 'a size with K, M, G or T', expects: 'a size with its unit, such as 500M or 10G',
+		pattern: '[0 ]*|.*[A-Za-z].*'}, // the daemon would take a bare number for bytes
 	ms: {format: exactTime, placeholder: 'a time with s, m, h or d', expects: 'a time with its unit, such as 90m, 36h or 7d'},
 };
 
@@ -38,7 +39,7 @@ function settingField(setting, log) {
 
 	if (words)
 		return choice(title, name, 'radio', words.filter(Boolean).map(word => [word, word, {checked: word === value}]));
-	return field(title, name, {value, ...unit ? {spellcheck: 'false', placeholder: unit.placeholder, 'data-expects': unit.expects}
+	return field(title, name, {value, ...unit ? {spellcheck: 'false', placeholder: unit.placeholder, pattern: unit.pattern, 'data-expects': unit.expects}
 						  : {type: 'number', min: 0, placeholder: 'default'}}, description);
 }
 
