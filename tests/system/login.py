@@ -262,6 +262,26 @@ def leaving_everywhere(on):
         browser.close_tab(then)
 
 
+def two_users(on):
+    """a second login replaces the first: the other tab starts anew, and the first tokens are revoked"""
+    browser, late = begin(on), on.user("operator")
+    browser.click("#door [data-provider=quorate]")
+    browser.wait("document.activeElement?.name === 'username'", "the login page")
+    second, first = browser.new_tab()
+    log_in(on, "operator")
+    token = session_of(browser)["access"]
+    browser.run("window.stale = true")
+    browser.switch(second)
+    type_password(browser, late)
+    look(browser, f"user:{late}", "#who")
+    browser.switch(first)
+    look(browser, f"user:{late}", "#who")
+    check(not browser.run("return window.stale"), "the tab was not reloaded")
+    on.is_void(token)
+    on.holds(session_of(browser)["access"], f"user:{late}")
+    browser.close_tab(second)
+
+
 def leaving(on):
     """logging out voids the tokens; a login that an administrator ends says so"""
     browser, _ = log_in(on, "operator")
@@ -407,5 +427,5 @@ def being_secured(on):
 
 
 if __name__ == "__main__":
-    tap.run([way_in, records, one_log, acting, refusals, staying, tabs, leaving_everywhere, leaving, planted_code, external,
-             over_tls, without_quorum, being_secured], stage)
+    tap.run([way_in, records, one_log, acting, refusals, staying, tabs, leaving_everywhere, two_users, leaving,
+             planted_code, external, over_tls, without_quorum, being_secured], stage)

@@ -37,7 +37,8 @@ function lowestSerial() {
 
 const isValid = tokens => tokens !== null && tokens.serial >= lowestSerial();
 const tabs = new BroadcastChannel('session');
-let session = [take('session')].find(isValid) ?? null; // {provider, access, refresh, renew_at, serial}
+let latest = take('session'); // the last tokens that this tab had, even if they are void
+let session = isValid(latest) ? latest : null; // {provider, access, refresh, renew_at, serial, login}; `login` outlasts renewals
 let renewing = null;
 let has_arrived = false;
 let replaced = Promise.withResolvers(); // resolves when other tokens come
@@ -51,7 +52,9 @@ function nextSerial() {
 }
 
 function adopt(tokens) {
-	session = tokens;
+	if (tokens && latest && tokens.login !== latest.login)
+		revoke(latest);
+	session = latest = tokens;
 	replaced.resolve();
 	replaced = Promise.withResolvers();
 }
@@ -78,8 +81,8 @@ tabs.addEventListener('message', ({data: {asks, tokens, ended, why}}) => {
 	if (asks && isValid(session)) {
 		tabs.postMessage({tokens: session});
 	} else if (tokens && isValid(tokens) && tokens.serial > (session?.serial ?? 0)) {
-		if (has_arrived && !session)
-			location.reload(); // it shows what a stranger may see
+		if (has_arrived && tokens.login !== session?.login)
+			location.reload(); // the tab shows what a stranger or another user may see
 		adopt(tokens);
 	} else if (session?.serial < ended) {
 		forget(why);
@@ -92,13 +95,17 @@ const base64url = bytes => btoa(String.fromCharCode(...new Uint8Array(bytes)))
 	.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 const luck = () => base64url(crypto.getRandomValues(new Uint8Array(32)));
 
-function post(url, provider, fields) {
-	return fetch(url, {method: 'POST', credentials: 'omit', redirect: 'error', signal: AbortSignal.timeout(PATIENCE_MS),
+function post(url, provider, fields, keepalive = false) {
+	return fetch(url, {method: 'POST', credentials: 'omit', redirect: 'error', signal: AbortSignal.timeout(PATIENCE_MS), keepalive,
 			   body: new URLSearchParams({...fields, client_id: provider.client_id})});
 }
 
+/* The request outlives the page. Returns false if the provider offers revocation and has not confirmed it. */
+const revoke = async ({provider, access, refresh}) => !provider.revocation_endpoint ||
+	post(provider.revocation_endpoint, provider, {token: refresh ?? access}, true).then(({ok}) => ok, () => false);
+
 /* A session of what the token endpoint gives. An error with `final` is a refusal: asking again is of no use. */
-async function grant(provider, fields) {
+async function grant({provider, login}, fields) {
 	let response, answer;
 
 	try {
@@ -112,7 +119,7 @@ async function grant(provider, fields) {
 					      `${provider.name} answered ${response.status}`),
 				    {final: response.status < 500 && response.status !== 429});
 	}
-	return {provider, access: answer.access_token, refresh: answer.refresh_token ?? fields.refresh_token,
+	return {provider, login, access: answer.access_token, refresh: answer.refresh_token ?? fields.refresh_token,
 		renew_at: answer.expires_in ? Date.now() + answer.expires_in * 1000 * EARLY : null};
 }
 
@@ -156,8 +163,8 @@ async function receiveLogin() {
 		throw new Error(`the answer does not say by 'iss' that it is from ${attempt.provider.issuer}`);
 	if (back.has('error'))
 		throw new Error(back.get('error_description') ?? back.get('error'));
-	publish(await grant(attempt.provider, {grant_type: 'authorization_code', code: back.get('code'),
-					       redirect_uri: HOME, code_verifier: attempt.verifier}));
+	publish(await grant({provider: attempt.provider, login: luck()},
+			    {grant_type: 'authorization_code', code: back.get('code'), redirect_uri: HOME, code_verifier: attempt.verifier}));
 }
 
 /** Take the login that a provider has sent back, or that another tab has. Throws an Error where a login failed or ended. */
@@ -188,19 +195,16 @@ function exclusively(spend) {
 	return Promise.race([tried.promise, replaced.promise]);
 }
 
-async function revoke({provider, access, refresh}) {
-	const revoked = !provider.revocation_endpoint ||
-			await post(provider.revocation_endpoint, provider, {token: refresh ?? access}).then(({ok}) => ok, () => false);
-
-	end(!revoked && `this browser has forgotten its tokens, but ${provider.name} did not revoke them: end the login there`);
+async function leave(tokens) {
+	end(!await revoke(tokens) && `this browser has forgotten its tokens, but ${tokens.provider.name} did not revoke them: end the login there`);
 }
 
 export async function logOut() {
 	while (session) // another tab may renew the tokens first
-		await exclusively(revoke);
+		await exclusively(leave);
 }
 
-const refreshTokens = old => grant(old.provider, {grant_type: 'refresh_token', refresh_token: old.refresh})
+const refreshTokens = old => grant(old, {grant_type: 'refresh_token', refresh_token: old.refresh})
 	.then(next => session === old && publish(next), error => error.final && session === old && end(error.message));
 
 /** Get another token, one request at a time. @return whether the old one's place was taken or may yet be. */
