@@ -25,6 +25,11 @@ from tokens import hs256
 
 LATER = "const now = Date.now; Date.now = () => now() + 850000"  # for the page alone
 NAME = "logs.example"
+WITHHOLD_ANSWERS = """
+const real = fetch;
+window.fetch = (url, options) => options?.method !== 'POST' ? real(url, options)
+	: new Promise(() => real(url, options).then(() => (window.withheld = {keepalive: options.keepalive})));
+"""
 
 
 @contextlib.contextmanager
@@ -72,7 +77,7 @@ def log_in(on, *roles):
 def session_of(browser):
     """What the page would hand to the next one."""
     return browser.run("dispatchEvent(new Event('pagehide')); const kept = sessionStorage.session; "
-                       "sessionStorage.clear(); return JSON.parse(kept)")
+                       "sessionStorage.clear(); return JSON.parse(kept ?? null)")
 
 
 def way_in(on):
@@ -282,6 +287,23 @@ def two_users(on):
     browser.close_tab(second)
 
 
+def slow_revocation(on):
+    """Log out clears the screen and reaches the other tabs before the provider answers"""
+    browser, user = log_in(on, "operator")
+    token = session_of(browser)["access"]
+    first, _ = browser.new_tab()
+    browser.open(f"{on.url()}/")
+    look(browser, user, "#who")
+    browser.run(WITHHOLD_ANSWERS)
+    browser.click("[data-log-out]")
+    browser.wait("window.withheld", "the revocation", 60)
+    equal((browser.text("body").strip(), session_of(browser), browser.run("return withheld.keepalive")), ("", None, True), "the text, the tokens, and keepalive")
+    browser.close_tab(first)
+    look(browser, "Log in", "#door button")
+    equal(browser.text("#failure"), "", "the refusal of a token")
+    on.is_void(token)
+
+
 def leaving(on):
     """logging out voids the tokens; a login that an administrator ends says so"""
     browser, _ = log_in(on, "operator")
@@ -427,5 +449,5 @@ def being_secured(on):
 
 
 if __name__ == "__main__":
-    tap.run([way_in, records, one_log, acting, refusals, staying, tabs, leaving_everywhere, two_users, leaving,
+    tap.run([way_in, records, one_log, acting, refusals, staying, tabs, leaving_everywhere, two_users, slow_revocation, leaving,
              planted_code, external, over_tls, without_quorum, being_secured], stage)

@@ -182,10 +182,12 @@ export async function begin() {
 	document.addEventListener('click', ({target}) => {
 		const provider = login?.providers.find(one => one.name === target.dataset.provider);
 
-		if (provider)
+		if (provider) {
 			logIn(provider.built_in ? {...provider, client_id: 'quorate-page'} : provider, needsIss(provider)).catch(fail);
-		else if ('logOut' in target.dataset)
+		} else if ('logOut' in target.dataset && isLoggedIn()) {
+			document.body.classList.add('leaving');
 			logOut();
+		}
 	});
 	await arrive().catch(error => (failure = error.message));
 	readAddress(); // a login returns to the view from which it began

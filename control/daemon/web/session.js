@@ -41,6 +41,7 @@ let latest = take('session'); // the last tokens that this tab had, even if they
 let session = isValid(latest) ? latest : null; // {provider, access, refresh, renew_at, serial, login}; `login` outlasts renewals
 let renewing = null;
 let has_arrived = false;
+let is_leaving = false;
 let replaced = Promise.withResolvers(); // resolves when other tokens come
 
 /* Void all existing tokens. Returns the serial for the next ones. */
@@ -77,7 +78,7 @@ function askTabs(wait_ms) {
 	return Promise.race([replaced.promise, pause(wait_ms)]);
 }
 
-tabs.addEventListener('message', ({data: {asks, tokens, ended, why}}) => {
+tabs.addEventListener('message', ({data: {asks, tokens, ended, revoked, why}}) => {
 	if (asks && isValid(session)) {
 		tabs.postMessage({tokens: session});
 	} else if (tokens && isValid(tokens) && tokens.serial > (session?.serial ?? 0)) {
@@ -85,6 +86,8 @@ tabs.addEventListener('message', ({data: {asks, tokens, ended, why}}) => {
 			location.reload(); // the tab shows what a stranger or another user may see
 		adopt(tokens);
 	} else if (session?.serial < ended) {
+		if (session.serial > revoked) // the other tab had missed a renewal
+			revoke(session);
 		forget(why);
 	}
 });
@@ -195,17 +198,18 @@ function exclusively(spend) {
 	return Promise.race([tried.promise, replaced.promise]);
 }
 
-async function leave(tokens) {
-	end(!await revoke(tokens) && `this browser has forgotten its tokens, but ${tokens.provider.name} did not revoke them: end the login there`);
-}
-
+/** End the login in all tabs at once. This tab reloads when the provider has answered, and reports a failure. */
 export async function logOut() {
-	while (session) // another tab may renew the tokens first
-		await exclusively(leave);
+	const old = session;
+
+	is_leaving = true;
+	tabs.postMessage({ended: nextSerial(), revoked: old.serial});
+	adopt(null);
+	forget(!await revoke(old) && `this browser has forgotten its tokens, but ${old.provider.name} did not revoke them: end the login there`);
 }
 
 const refreshTokens = old => grant(old, {grant_type: 'refresh_token', refresh_token: old.refresh})
-	.then(next => session === old && publish(next), error => error.final && session === old && end(error.message));
+	.then(next => session === old && isValid(old) ? publish(next) : revoke(next), error => error.final && session === old && end(error.message));
 
 /** Get another token, one request at a time. @return whether the old one's place was taken or may yet be. */
 export async function renew() {
@@ -220,5 +224,7 @@ export async function renew() {
 export async function credentials() {
 	if (session?.renew_at && Date.now() >= session.renew_at)
 		await renew();
+	if (is_leaving)
+		await new Promise(() => {}); // requests without a token would be audited as refusals
 	return session ? {Authorization: `Bearer ${session.access}`} : {};
 }
