@@ -217,6 +217,25 @@ def staying(on):
     look(browser, f"user:{user}", "#who")
 
 
+def interrupted_renewal(on):
+    """a reload during a renewal ends the login without a second use of the refresh token; a failed renewal is repeated"""
+    browser, user = log_in(on, "operator")
+    browser.run("const real = fetch; window.fetch = (url, options) => options?.method !== 'POST' ? real(url, options)"
+                f": (window.fetch = real, Promise.reject(new TypeError('unreachable'))); {LATER}")
+    before = session_of(browser)["serial"]
+    wait_for(lambda: session_of(browser)["serial"] > before, 60, "the next tokens")
+    on.holds(session_of(browser)["access"], f"user:{user}")
+    browser, _ = log_in(on, "operator")
+    token = session_of(browser)["access"]
+    browser.run(WITHHOLD_ANSWERS + LATER)
+    browser.wait("window.withheld", "the renewal", 60)
+    browser.open(f"{on.url()}/")
+    browser.run(LATER)
+    look(browser, "not logged in", "#failure")
+    check("interrupted" in browser.text("#failure"), browser.text("#failure"))
+    on.is_void(token)
+
+
 def tabs(on):
     """a new tab shares the login, tabs renew it once between them, and closing the last one discards it"""
     browser, user = log_in(on, "operator")
@@ -449,5 +468,5 @@ def being_secured(on):
 
 
 if __name__ == "__main__":
-    tap.run([way_in, records, one_log, acting, refusals, staying, tabs, leaving_everywhere, two_users, slow_revocation, leaving,
-             planted_code, external, over_tls, without_quorum, being_secured], stage)
+    tap.run([way_in, records, one_log, acting, refusals, staying, interrupted_renewal, tabs, leaving_everywhere, two_users,
+             slow_revocation, leaving, planted_code, external, over_tls, without_quorum, being_secured], stage)

@@ -3,9 +3,10 @@
  * providers that /v1/login names, renewal, and the end.
  *
  * Tokens are in the memory of the open tabs, which pass them to each other, and in a tab's storage only
- * between two pages. Each pair of tokens has a serial number. localStorage holds nothing but the lowest
- * serial that is still valid: a renewal or a logout raises it, and so voids every copy, even that of a tab
- * which shows another page now. The second use of a refresh token ends the login, so a lock guards it.
+ * between two pages. Each pair of tokens has a serial number. localStorage holds the lowest serial that is
+ * still valid: a renewal or a logout raises it, and so voids every copy, even that of a tab which shows
+ * another page now. A provider takes the second use of a refresh token for theft, so a lock guards it.
+ * A reload releases that lock, so localStorage also holds the serial that is being spent.
  */
 const PATIENCE_MS = 15000;
 const HOME = `${location.origin}/`;
@@ -179,14 +180,42 @@ export function end(why) {
 	forget(why);
 }
 
+const isMarked = tokens => Number(localStorage.getItem('spending')) === tokens.serial;
+
+async function spend(old) {
+	if (isMarked(old)) {
+		revoke(old);
+		end('the renewal of the login was interrupted: log in again');
+		return;
+	}
+	localStorage.setItem('spending', old.serial);
+	try {
+		const next = await grant(old, {grant_type: 'refresh_token', refresh_token: old.refresh});
+
+		if (session === old && isValid(old))
+			publish(next);
+		else
+			revoke(next); // the login has ended meanwhile
+	} catch (error) {
+		if (error.final && session === old)
+			end(error.message);
+		await pause(TABS_MS); // if leaving the page has aborted the request, the mark must stay
+	}
+	if (isMarked(old))
+		localStorage.removeItem('spending');
+}
+
 /*
- * Call `spend` with the current tokens, in one tab at a time. Resolves when that has ended, or when other
- * tokens have come. The lock on spent tokens stays for a while, because it could overtake the message.
+ * Spend the refresh token, in one tab at a time. Resolves after the attempt, or when new tokens arrive.
+ * After a renewal the tab keeps the lock for a while. Otherwise the next tab could get the lock before
+ * the message with the new tokens, and send the old refresh token again.
  */
-function exclusively(spend) {
+function refreshTokens() {
 	const [old, tried] = [session, Promise.withResolvers()];
 
 	navigator.locks.request(`tokens ${old.serial}`, async () => {
+		if (session === old && isMarked(old)) // the mark's removal may not have reached this tab yet
+			await askTabs(TABS_MS);
 		if (session === old && !isValid(old)) // this tab has slept
 			await askTabs(PATIENCE_MS);
 		if (session === old)
@@ -208,14 +237,11 @@ export async function logOut() {
 	forget(!await revoke(old) && `this browser has forgotten its tokens, but ${old.provider.name} did not revoke them: end the login there`);
 }
 
-const refreshTokens = old => grant(old, {grant_type: 'refresh_token', refresh_token: old.refresh})
-	.then(next => session === old && isValid(old) ? publish(next) : revoke(next), error => error.final && session === old && end(error.message));
-
 /** Get another token, one request at a time. @return whether the old one's place was taken or may yet be. */
 export async function renew() {
 	if (!session?.refresh)
 		return false;
-	renewing ??= exclusively(refreshTokens).finally(() => (renewing = null));
+	renewing ??= refreshTokens().finally(() => (renewing = null));
 	await renewing;
 	return session !== null;
 }
