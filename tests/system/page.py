@@ -740,6 +740,7 @@ def real_units(on):
 
 def real_coordination(on):
     """real daemons: elections and state machines are in one list, and other logs are not"""
+    from bank import Ledger  # pylint: disable=import-outside-toplevel
     from machines import Tally, quorate  # pylint: disable=import-outside-toplevel
     browser = on.browser
     with real_cluster(browser) as (nodes, daemons):
@@ -754,10 +755,16 @@ def real_coordination(on):
               client.machine("tally", Tally(), name="counter")):
             epoch = election.campaign().epoch
             visit(browser, "view=coordination")
-            look(browser, f"demo.election.held.first.{epoch}.5 s.–\\s+idle.state machine.unattended.–.–.–.0\\s+"
-                          "tally.state machine.serving.counter.\\d+.5 s.1$", "#coordination")
+            look(browser, f"demo.election.held.first.{epoch}.5 s.–\\s+idle.state machine.instances absent.–.–.–.0\\s+"
+                          "tally.state machine.instances running.counter.\\d+.5 s.1$", "#coordination")
             survey = daemons.api(1).get("/v1/coordination")
             equal((len(survey["logs"]), survey["unanswered_logs"]), (3, 0), "the logs that are listed, and that have failed")
+            nodes.quorate("machine", "create", "timed")
+            with client.machine("timed", Ledger()) as machine:
+                machine.submit("timer").result(60)
+                look(browser, "timed.state machine.instances halted", "#coordination")
+            look(browser, "timed.state machine.instances absent", "#coordination")
+            check(b"'timed': halted" in nodes.quorate("machine", "describe", "timed", check=False).stdout, "the failure is decided")
 
 
 def real_failures(on):

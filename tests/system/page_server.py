@@ -229,7 +229,7 @@ def consumer_group(log):
 def coordination(world, _request):
     return {"taken_ms": world.taken_ms, "unanswered_logs": 1, "logs": [
         {"log": "orders", "holder": {"name": "10.0.0.5:8080", "epoch": 7, "lease_ms": 5000}, "machine": None},
-        {"log": "audit", "holder": None, "machine": {"state": "unattended", "instances": 0}}]}
+        {"log": "audit", "holder": None, "machine": {"state": "absent", "instances": 0}}]}
 
 
 def control_members(world, _request):

@@ -31,18 +31,19 @@ int ctl_holder_find(struct quorate_client *client, const char *log, json_t **ret
 	return error;
 }
 
-static const char *state_of(const struct dp_machine_view *view)
+/* `machine describe` also knows of undecided failures, but has to scan the log for them. */
+static const char *state_of_instances(const struct dp_machine_view *view)
 {
 	for (uint32_t i = 0; i < view->instance_count; i++) {
 		if (view->instances[i].state < WIRE_INSTANCE_HALTED)
-			return "serving";
+			return "running";
 	}
-	return view->instance_count != 0 ? "halted" : "unattended";
+	return view->instance_count != 0 ? "halted" : "absent";
 }
 
 #define SUMMARY(X)                                                                                 \
-	X(WORD, state, "halted: no instance can apply commands; unattended: none runs",            \
-	  state_of(view), .words = CTL_WORDS("serving", "halted", "unattended"))                   \
+	X(WORD, state, "Of the instances only; halted: none of them can apply commands",           \
+	  state_of_instances(view), .words = CTL_WORDS("running", "halted", "absent"))             \
 	X(WHOLE, instances, "How many are running", view->instance_count)
 const struct ctl_resource ctl_machine_summary = CTL_RESOURCE("MachineSummary", SUMMARY);
 
