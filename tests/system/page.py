@@ -749,6 +749,7 @@ def real_coordination(on):
         nodes.quorate("log", "create", "empty", "--partitions", "3")
         for log in ("plain", "empty"):
             equal(daemons.api(1).ask("put", f"/v1/logs/{log}/consumer-groups/g", {"to": "start"}).status, 200, "a group, which is stored like a machine's mark")
+        nodes.quorate("log", "create", "tally", "--partitions", "4")
         for log in ("idle", "tally"):
             nodes.quorate("machine", "create", log)
         with (quorate.Client(nodes.endpoints(), nodes.name) as client, client.election("demo", name="first") as election,

@@ -131,14 +131,16 @@ static void add_groups(struct ctl_lag_survey *survey, const struct log *log, con
 static int add_machine(struct quorate_client *client, const char *name, json_t *machines)
 {
 	json_t *machine = NULL;
-	json_t *holder = json_null();
+	json_t *holder = NULL;
 	int error = ctl_holder_find_machine(client, name, &machine);
 
-	if (json_is_object(machine)) {
+	if (json_is_object(machine))
 		error = ctl_holder_find(client, name, &holder);
+	if (holder != NULL) {
 		ctl_json_set(machines, name,
-			     json_pack("{s:o, s:o}", "holder", holder, "machine", machine));
+			     json_pack("{s:o, s:O}", "holder", holder, "machine", machine));
 	}
+	json_decref(machine);
 	return error;
 }
 
@@ -156,7 +158,7 @@ static void survey_log(struct ctl_lag *lag, const struct ctl_cluster *cluster, c
 	if (error == QUORATE_OK && log.may_have_groups && log.partition_count == 1)
 		error = ctl_holder_find(lag->client, name, &holder);
 	if (error == QUORATE_OK && log.may_have_groups && survey->machines != NULL &&
-	    log.partition_count == QUORATE_MACHINE_PARTITIONS)
+	    log.partition_count >= QUORATE_MACHINE_PARTITIONS)
 		error = add_machine(lag->client, name, survey->machines);
 	if (json_is_object(holder))
 		ctl_json_set(survey->holders, name, holder);

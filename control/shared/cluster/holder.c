@@ -55,9 +55,13 @@ int ctl_holder_find_machine(struct quorate_client *client, const char *log, json
 
 	if (error == QUORATE_OK)
 		error = dp_admin_view_instances(observer, view);
-	if (error == QUORATE_OK || error == QUORATE_CONFIG)
-		*ret_summary = error == QUORATE_OK ? CTL_OBJECT(SUMMARY) : json_null();
+	if (error == QUORATE_OK) {
+		*ret_summary = CTL_OBJECT(SUMMARY);
+	} else if (error == QUORATE_NOT_FOUND || error == QUORATE_CONFIG) {
+		*ret_summary = json_null(); /* a log without a machine's mark gives either */
+		error = QUORATE_OK;
+	}
 	quorate_machine_close(observer);
 	free(view);
-	return error == QUORATE_CONFIG ? QUORATE_OK : error;
+	return error;
 }

@@ -15,8 +15,10 @@ extern const struct ctl_resource ctl_machine_summary;
  */
 int ctl_holder_find(struct quorate_client *client, const char *log, json_t **ret_holder);
 /**
- * Ask for the instances of the log's state machine. Blocks likewise.
- * @param ret_summary  a new ctl_machine_summary; JSON's null if the log is no machine's.
+ * Ask for the instances of the log's state machine. This takes several queries, and each blocks for
+ * at most the client's timeout.
+ * @param ret_summary  a new ctl_machine_summary; JSON's null if the log is missing or has no state
+ *                     machine. Unchanged after an error.
  */
 int ctl_holder_find_machine(struct quorate_client *client, const char *log, json_t **ret_summary);
 
