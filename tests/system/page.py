@@ -8,6 +8,7 @@ test's word; the last part against real ones.
 import contextlib
 import json
 import os
+import time
 import urllib.parse
 
 import page_server
@@ -768,6 +769,20 @@ def real_coordination(on):
             check(b"'timed': halted" in nodes.quorate("machine", "describe", "timed", check=False).stdout, "the failure is decided")
 
 
+def real_surveys(on):
+    """real daemons: one request for state machines causes one survey of them, and later surveys keep its list"""
+    with real_cluster(on.browser, 3, {"control": {"nodes": "1,2,3"}}) as (nodes, daemons):
+        nodes.quorate("machine", "create", "idle")
+        api = daemons.api(1)
+        wait_for(lambda: api.get("/v1/coordination")["logs"], 60, "the list")
+        for _ in range(3):  # The first survey may have begun already, and the second serves the last request.
+            asked_ms = time.time() * 1000
+            wait_for(lambda asked_ms=asked_ms: (api.get("/v1/consumer-groups")["taken_ms"] or 0) > asked_ms, 60, "another survey")
+        survey = api.get("/v1/coordination")
+        equal(([row["log"] for row in survey["logs"]], survey["taken_ms"] < asked_ms), (["idle"], True), "the list, and whether it is from an earlier survey")
+        wait_for(lambda: api.get("/v1/coordination")["taken_ms"] > asked_ms, 60, "a new list")
+
+
 def real_failures(on):
     """real daemons: a stopped daemon is a warning and carries nothing out; two dead nodes of three have one verdict"""
     browser = on.browser
@@ -792,4 +807,4 @@ def real_failures(on):
 if __name__ == "__main__":
     tap.run([at_a_glance, microseconds, rounding, live, away, verdicts, truth, hundreds, addresses, polling, silence, broken, times, events, replace, refusal,
              late_answer, deleted, problem, manage, widths, contrast, keyboard, motion, alone, clicks, real_members, real_logs,
-             real_units, real_coordination, real_failures], stage)
+             real_units, real_coordination, real_surveys, real_failures], stage)

@@ -7,6 +7,8 @@
 #include "control/shared/base/names.h"
 #include "control/shared/cluster/holder.h"
 
+#include <sys/param.h>
+
 #define ROW(X)                                                                                     \
 	X(TEXT, log, "", log)                                                                      \
 	X(OBJECT, holder, "Null: no instance is elected", json_incref(holder), .of = &ctl_holder,  \
@@ -23,8 +25,9 @@ static json_t *row_json(const char *log, json_t *holder, json_t *machine)
 
 #define SURVEY(X)                                                                                  \
 	X(WHOLE, taken_ms, "When the survey began, since 1970; null: none has ended yet",          \
-	  ctl_json_known(survey.machines != NULL, survey.taken_ms), .none = true)                  \
-	X(WHOLE, unanswered_logs, "Logs that may be missing from the list", survey.failed_logs)    \
+	  ctl_json_known(survey.machines != NULL, survey.machines_ms), .none = true)               \
+	X(WHOLE, unanswered_logs, "Logs that may be missing from the list",                        \
+	  MAX(survey.failed_logs, survey.machines_failed_logs))                                    \
 	X(LIST, logs, "Every state machine, and every election whose lease is held", logs,         \
 	  .of = &row_resource)
 const struct ctl_resource ctl_api_coordination = CTL_RESOURCE("CoordinationSurvey", SURVEY);

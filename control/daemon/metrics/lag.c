@@ -26,14 +26,13 @@
 #define PAUSE_PER_GROUP_NS (QR_SECOND / 500)
 #define ACTIVE_MS 86400000
 #define WANTED_NS (600 * QR_SECOND) /* after a request */
-#define MACHINES_WANTED_NS (60 * QR_SECOND)
 
 struct ctl_lag {
 	const struct ctl_daemon *daemon;
 	struct quorate_client *client; /* the thread's; NULL: not connected */
 	struct ctl_thread thread;      /* its lock guards the fields below */
 	qr_ns wanted_until_ns;
-	qr_ns machines_until_ns;
+	bool wants_machines; /* the next survey clears it */
 	struct ctl_lag_survey survey;
 };
 
@@ -228,15 +227,28 @@ static qr_ns survey_cluster(struct ctl_lag *lag, struct ctl_lag_survey *survey)
 	ctl_watch_release(lag->daemon->watch, picture);
 	if (lag->client != NULL && !lag->thread.is_stopping)
 		(void)quorate_transactions_undecided(lag->client, add_hold, survey);
+	if (survey->machines != NULL) {
+		survey->machines_ms = survey->taken_ms;
+		survey->machines_failed_logs = survey->failed_logs;
+	}
 	pause_ns = MAX(pause_ns, survey->count * PAUSE_PER_GROUP_NS);
 	if (survey->count > 1)
 		qsort(survey->groups, survey->count, sizeof(*survey->groups), by_urgency);
 	return pause_ns;
 }
 
+/* Whoever asked for the machines may come back only after several more surveys. */
+static void inherit_machines(struct ctl_lag_survey *survey, const struct ctl_lag_survey *previous)
+{
+	survey->machines = json_incref(previous->machines);
+	survey->machines_ms = previous->machines_ms;
+	survey->machines_failed_logs = previous->machines_failed_logs;
+}
+
 static void *run(void *context)
 {
 	struct ctl_lag *lag = context;
+	bool had_machines = false; /* the last survey asked for them */
 	qr_ns next_ns = 0;
 
 	(void)pthread_mutex_lock(&lag->thread.lock);
@@ -244,17 +256,20 @@ static void *run(void *context)
 		struct ctl_lag_survey survey = {0};
 		bool is_wanted = ctl_clock_now() < lag->wanted_until_ns;
 
-		if (ctl_clock_now() < next_ns) {
+		if (ctl_clock_now() < next_ns && (had_machines || !lag->wants_machines)) {
 			(void)ctl_clock_await(&lag->thread.changed, &lag->thread.lock, next_ns);
 			continue;
 		}
 		if (is_wanted) {
-			if (ctl_clock_now() < lag->machines_until_ns)
-				survey.machines = json_object();
+			had_machines = lag->wants_machines;
+			lag->wants_machines = false;
+			survey.machines = had_machines ? json_object() : NULL;
 			(void)pthread_mutex_unlock(&lag->thread.lock);
 			next_ns = survey_cluster(lag, &survey);
 			next_ns += ctl_clock_now();
 			(void)pthread_mutex_lock(&lag->thread.lock);
+			if (!had_machines)
+				inherit_machines(&survey, &lag->survey);
 		}
 		ctl_lag_survey_fini(&lag->survey);
 		lag->survey = survey;
@@ -290,7 +305,8 @@ struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max)
 void ctl_lag_want_machines(struct ctl_lag *lag)
 {
 	(void)pthread_mutex_lock(&lag->thread.lock);
-	lag->machines_until_ns = ctl_clock_now() + MACHINES_WANTED_NS;
+	lag->wants_machines = true;
+	(void)pthread_cond_signal(&lag->thread.changed);
 	(void)pthread_mutex_unlock(&lag->thread.lock);
 }
 

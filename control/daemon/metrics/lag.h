@@ -37,11 +37,14 @@ struct ctl_lag_survey {
 	struct ctl_lag_group *groups; /* first the active ones that are nearest to a loss */
 	uint32_t count;
 	uint32_t omitted_groups;
-	uint32_t failed_logs; /* whose groups are unknown */
+	uint32_t failed_logs; /* logs for which a query failed */
 	struct ctl_lag_hold *holds;
 	uint32_t hold_count;
-	json_t *holders;  /* a ctl_holder for the name of each log that has one; or NULL */
-	json_t *machines; /* {holder, machine} by log; NULL unless they were wanted */
+	json_t *holders; /* maps the name of each log with a held lease to a ctl_holder; or NULL */
+	/* From the last survey that included state machines, which may be an earlier one: */
+	json_t *machines;     /* maps a log's name to {holder, machine}; NULL: no such survey */
+	uint64_t machines_ms; /* its taken_ms */
+	uint32_t machines_failed_logs;
 };
 
 /** Sets daemon->lag. Prints the cause of an error. */
@@ -50,7 +53,10 @@ QR_MUST_USE enum qr_error ctl_lag_start(struct ctl_daemon *daemon);
 void ctl_lag_stop(struct ctl_lag *lag);
 /** A copy of the newest survey. It is empty after a long time without a call. */
 struct ctl_lag_survey ctl_lag_take(struct ctl_lag *lag, uint32_t groups_max);
-/** Include the state machines in the next surveys. They cost further queries. */
+/**
+ * Include the state machines in the next survey, which costs further queries. That survey begins at
+ * once if the last one left them out.
+ */
 void ctl_lag_want_machines(struct ctl_lag *lag);
 
 static inline void ctl_lag_survey_fini(struct ctl_lag_survey *survey)
