@@ -193,7 +193,7 @@ Many commands have these options:
 	List the logs of the cluster.
 
 *log describe* _LOG[/PARTITION]_ [*--watch*]
-	Show the partitions of a log: their leaders, and the offsets that they hold. SIZE is rounded to three digits; -o json has the bytes. The retention is shown if a control daemon answers.
+	Show the partitions of a log: their leaders, and the offsets that they hold. SIZE is rounded to three digits; -o json has the bytes. Only the text form shows the retention, and only if a control daemon answers.
 
 *log settings* _LOG[/PARTITION]_
 	Show the settings of a log, such as its retention and its largest record. 0 stands for the default.

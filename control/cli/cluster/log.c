@@ -27,8 +27,8 @@ static const char list_doc[] = "List the logs of the cluster."
 
 static const char describe_doc[] =
 	"Show the partitions of a log: their leaders, and the offsets that they hold.\v"
-	"SIZE is rounded to three digits; -o json has the bytes. The retention is shown if a "
-	"control daemon answers.\n\n"
+	"SIZE is rounded to three digits; -o json has the bytes. Only the text form shows the "
+	"retention, and only if a control daemon answers.\n\n"
 	"Example:\n"
 	"  quorate log describe events";
 
@@ -268,9 +268,12 @@ static json_t *daemon_row(const json_t *log, const json_t *partition)
 	return row;
 }
 
-/* Nodes report only to subjects with read on nodes. A daemon needs just any right on the log. */
+/*
+ * Nodes report only to subjects with read on nodes. A daemon needs just any right on the log.
+ * @param ret_log  a new reference to the daemon's answer, or NULL.
+ */
 static enum ctl_exit ask_daemon(struct ctl_arguments *arguments, json_t *rows,
-				const char **ret_durability)
+				const char **ret_durability, json_t **ret_log)
 {
 	const struct ctl_log_name *name = &arguments->log;
 	const json_t *partition;
@@ -291,7 +294,7 @@ static enum ctl_exit ask_daemon(struct ctl_arguments *arguments, json_t *rows,
 	}
 	*ret_durability =
 		strcmp(ctl_json_word(log, "durability"), "memory") == 0 ? "memory" : "quorum";
-	json_decref(log);
+	*ret_log = log;
 	return result;
 }
 
@@ -363,13 +366,30 @@ static void print_holder(const json_t *holder)
 }
 
 /* Only the daemons report settings, and the command also works without them. */
-static void print_retention(const struct ctl_arguments *arguments)
+static json_t *peek_at_log(const struct ctl_arguments *arguments)
 {
-	char *path = ctl_heap_print("/v1/logs/%s", ctl_api_quote(arguments->log.log).text);
-	json_t *log = arguments->log.log[0] != '_'
-			      ? ctl_api_peek(arguments->options, SETTINGS_TIMEOUT_NS, path)
-			      : NULL;
+	bool has_control_plane = ctl_cluster_next(arguments->options->cluster, 0, NULL) != NULL;
+	char *path;
+	json_t *log;
 
+	if (!has_control_plane)
+		return NULL;
+	path = ctl_heap_print("/v1/logs/%s", ctl_api_quote(arguments->log.log).text);
+	ctl_complain_mute(true);
+	log = ctl_api_peek(arguments->options, SETTINGS_TIMEOUT_NS, path);
+	ctl_complain_mute(false);
+	free(path);
+	return log;
+}
+
+/** @param known  the log, if a daemon has described it already; else NULL. */
+static void print_retention(const struct ctl_arguments *arguments, json_t *known)
+{
+	json_t *log;
+
+	if (arguments->log.log[0] == '_')
+		return;
+	log = known != NULL ? json_incref(known) : peek_at_log(arguments);
 	if (log != NULL) {
 		char *kept = ctl_log_retention_text(log);
 
@@ -377,7 +397,6 @@ static void print_retention(const struct ctl_arguments *arguments)
 		free(kept);
 	}
 	json_decref(log);
-	free(path);
 }
 
 static enum ctl_exit describe(struct ctl_arguments *arguments)
@@ -396,6 +415,7 @@ static enum ctl_exit describe(struct ctl_arguments *arguments)
 	struct ctl_options *options = arguments->options;
 	enum ctl_exit result = ctl_options_discover(options);
 	const char *durability = "quorum";
+	json_t *log = NULL;
 	bool asks_daemon;
 	json_t *rows;
 
@@ -403,7 +423,7 @@ static enum ctl_exit describe(struct ctl_arguments *arguments)
 		return result;
 	rows = json_array();
 	asks_daemon = ctl_options_lacks_status(options);
-	result = asks_daemon ? ask_daemon(arguments, rows, &durability)
+	result = asks_daemon ? ask_daemon(arguments, rows, &durability, &log)
 			     : ask_nodes(arguments, rows, &durability);
 	if (result == CTL_EXIT_OK) {
 		json_t *holder = find_holder(arguments, rows, asks_daemon);
@@ -414,12 +434,13 @@ static enum ctl_exit describe(struct ctl_arguments *arguments)
 					    "partitions", rows),
 				  "partitions", options);
 		if (!options->json && !options->csv) {
-			print_retention(arguments);
+			print_retention(arguments, log);
 			print_rules(rows);
 			print_holder(holder);
 		}
 		json_decref(holder);
 	}
+	json_decref(log);
 	json_decref(rows);
 	return result;
 }

@@ -4,7 +4,10 @@
 
 #include <jansson.h>
 
-/** What a log of the API keeps, with exact figures: "at least 36h". To free. */
+/**
+ * Describe a log's retention with exact figures, such as "at least 36h". The caller frees the text.
+ * @param log  as GET /v1/logs/NAME returns it.
+ */
 char *ctl_log_retention_text(const json_t *log);
 
 #endif

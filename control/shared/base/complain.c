@@ -82,11 +82,20 @@ static void tell_as_daemon(const char *format, va_list arguments)
 	(void)pthread_mutex_unlock(&lock);
 }
 
+static _Thread_local bool is_muted;
+
+void ctl_complain_mute(bool mutes)
+{
+	is_muted = mutes;
+}
+
 void ctl_complain(const char *format, ...)
 {
 	va_list arguments;
 	char *text;
 
+	if (is_muted)
+		return;
 	va_start(arguments, format);
 	if (daemon_name != NULL) {
 		tell_as_daemon(format, arguments);

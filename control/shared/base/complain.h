@@ -5,6 +5,8 @@
 #ifndef CTL_BASE_COMPLAIN_H
 #define CTL_BASE_COMPLAIN_H
 
+#include <stdbool.h>
+
 enum ctl_exit {
 	CTL_EXIT_OK = 0,
 	CTL_EXIT_FAILED = 1,
@@ -20,6 +22,8 @@ enum ctl_exit {
  * thread.
  */
 void ctl_complain(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/** Drop this thread's messages, during a step that the command can do without. */
+void ctl_complain_mute(bool mutes);
 
 /**
  * From now on this is a daemon, which looks at the same trouble again and again: the same message
