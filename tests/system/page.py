@@ -290,7 +290,7 @@ def addresses(on):
         browser.run("location.hash = arguments[0]", address)
         look(browser, text, where)
         equal(browser.run("return document.querySelectorAll('main img').length"), 0, "elements made of an address")
-    search = urllib.parse.urlencode({"key": "k", "contains": "a&b c", "since": "2026-01-02T03:04:05.000Z"})
+    search = urllib.parse.urlencode({"key": "k", "contains": "a&b c", "since": "2026-01-02T03:04:05.000Z"}, safe=":,")
     visit(browser, f"log=orders&{search}")
     wait_for(lambda: on.asked("GET", f"/v1/logs/orders/records?{search}"), 60, "the search of the address")
     equal([one for one in browser.messages() if one["source"] != "network"], [], "the console")

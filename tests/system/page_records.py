@@ -270,6 +270,30 @@ def gaps(site):
     listed(load(site, "log=held"), later)
     browser.click("#records-older")
     listed(browser, [(0, 0), (0, 1), (0, 2), *later])
+    log = Log(site, "late")
+    log.add(b"x\n" * 150)
+    with held(site, "late"):
+        look(load(site, "log=late"), "records shown", "#records-state")
+        check("Older" in browser.text("#records-state"), browser.text("#records-state"))
+        browser.click("#records-older")
+        listed(browser, [(0, offset) for offset in range(150)])
+
+
+def many_partitions(site):
+    """Older needs several pages in a log of many partitions, and asks on only in those with records left"""
+    log = Log(site, "wide", 12)
+    log.add(b"first", partition=0)
+    for partition in (10, 11):
+        for _ in range(20):
+            log.add(b"x" * 50000, partition=partition)
+    log.add(b"x\n" * 100, partition=1)
+    places = places_in(log)
+    browser = load(site, "log=wide")
+    listed(browser, places[-100:])
+    browser.click("#records-older")
+    listed(browser, places)
+    asked = browser.run("return performance.getEntriesByType('resource').map(one => one.name).filter(url => url.includes('before='))")
+    check(len(asked) > 1 and "before=0:1,1:0,2:0," in asked[0] and "partition=11&" in asked[-1] and "before=11:20&" in asked[-1], asked)
 
 
 def positions(site):
@@ -362,4 +386,4 @@ def rights(site):
 
 
 if __name__ == "__main__":
-    tap.run([what_is_stored, formatted_json, whole_records, newest, paging, gaps, positions, appending, deleted, rights], stage)
+    tap.run([what_is_stored, formatted_json, whole_records, newest, paging, gaps, many_partitions, positions, appending, deleted, rights], stage)

@@ -85,8 +85,25 @@ function positionBefore(rows, next) {
 	return {offsets: moved.join(','), id, isStart: moved.every(pair => pair.endsWith(':0'))};
 }
 
+/* A request's headers may have 16 KiB, so the separators of positions stay unescaped. */
 function askPage({log: name, query: {key, contains, partition}}, more) {
-	return get(`${logPath(name)}/records?${new URLSearchParams(given({key, contains, partition, ...more}))}`);
+	const query = String(new URLSearchParams(given({key, contains, partition, ...more})));
+
+	return get(`${logPath(name)}/records?${query.replaceAll('%3A', ':').replaceAll('%2C', ',')}`);
+}
+
+const offsetsOf = position => new Map(position.split('@')[0].split(',').map(pair => pair.split(':')));
+const textOf = offsets => [...offsets].map(pair => pair.join(':')).join(',');
+
+/* The query that continues at `next`. With two positions, it names only the partitions that have records left. */
+function continuation(next, before) {
+	if (!before)
+		return {from: next};
+	const ends = offsetsOf(before);
+	const left = new Map([...offsetsOf(next)].filter(([partition, offset]) => Number(offset) < Number(ends.get(partition) ?? Infinity)));
+
+	return {partition: [...left.keys()].join(','), from: `${textOf(left)}@${next.split('@')[1]}`,
+		before: textOf([...ends].filter(([partition]) => left.has(partition)))};
 }
 
 /*
@@ -94,16 +111,18 @@ function askPage({log: name, query: {key, contains, partition}}, more) {
  * records take several. If they would exceed STEP_BYTES, it starts again for fewer of them.
  */
 async function readLast(mine, before, count = PAGE) {
-	let [rows, size_bytes, page] = [[], 0, null];
+	let [rows, size_bytes, page, reached, is_held] = [[], 0, null, new Map(), false];
 
 	do {
 		try {
-			page = await askPage(mine, {...page ? {from: page.next} : {last: count}, before, deleted: 'skip', limit: count - rows.length});
+			page = await askPage(mine, {...page ? continuation(page.next, before) : {last: count, before}, deleted: 'skip', limit: count - rows.length});
 		} catch (error) {
 			if (!page || error.code !== 'held-back')
 				throw error;
-			break; // only the records of an undecided transaction follow
+			is_held = true; // a short list then does not prove that the log has no older records
+			break;
 		}
+		reached = new Map([...reached, ...offsetsOf(page.next)]);
 		rows = [...rows, ...page.records.map(rowOf)];
 		size_bytes += JSON.stringify(page.records).length;
 		const fitting = Math.max(1, Math.floor(STEP_BYTES * rows.length / size_bytes));
@@ -111,7 +130,9 @@ async function readLast(mine, before, count = PAGE) {
 		if (page.more && rows.length > 0 && rows.length < count && fitting < count * 0.75)
 			return readLast(mine, before, fitting);
 	} while (page.more && rows.length < count && mine === list);
-	return {rows, next: page.next, more: page.more, hasOlder: rows.length === count && !positionBefore(rows, page.next).isStart};
+	const next = `${textOf(reached)}@${page.next.split('@')[1]}`;
+
+	return {rows, next, more: page.more, hasOlder: (is_held || rows.length === count) && !positionBefore(rows, next).isStart};
 }
 
 async function readNewer(mine) {
