@@ -14,6 +14,7 @@ import time
 import urllib.parse
 from pathlib import Path
 
+import contract
 import provider
 import tap
 import webdriver
@@ -153,6 +154,18 @@ def one_log(on):
         look(browser, wanted, "#door")
         equal(browser.text("main"), browser.text("#door"), "all that the view says")
         check("operator" not in browser.text("#door"), "it advises a role with far more rights")
+
+
+def deleting(on):
+    """a role that may only delete a log is offered that, and nothing else"""
+    on.admin("post", "/v1/logs", {"log": "doomed"})
+    on.admin("post", "/v1/roles", {"name": "deletes", "grants": [{"resource": "logs", "pattern": "doomed", "verbs": ["delete"]}]})
+    browser, _ = log_in(on, "deletes")
+    browser.run("location.hash = 'log=doomed'")
+    wait_for(lambda: offered(browser) == ["Logs", "delete-only"], 60, "the button")
+    open_dialog(browser, "delete-only")
+    browser.press(*"doomed", "enter")
+    wait_for(lambda: on.local.ask("get", "/v1/logs/doomed").status == 404, 60, "the log deleted")
 
 
 def acting(on):
@@ -461,6 +474,11 @@ def being_secured(on):
         is_legible(browser, "open")
         visit(browser, "view=logs")
         look(browser, "demo", "#logs")
+        check("make-log" in offered(browser), "a local visitor is offered no change")
+        browser.devtools("Network.enable")
+        browser.devtools("Network.setExtraHTTPHeaders", headers=contract.PROXIED)
+        wait_for(lambda: not any(map(str.islower, offered(browser))), 60, "no buttons for a remote visitor")
+        browser.devtools("Network.setExtraHTTPHeaders", headers={})
         other.nodes.quorate("auth", "enable", "--yes")
         look(browser, "Log in", "#door button")
         check("demo" not in browser.text("body"), "the cluster still shows")
@@ -468,5 +486,5 @@ def being_secured(on):
 
 
 if __name__ == "__main__":
-    tap.run([way_in, records, one_log, acting, refusals, staying, interrupted_renewal, tabs, leaving_everywhere, two_users,
-             slow_revocation, leaving, planted_code, external, over_tls, without_quorum, being_secured], stage)
+    tap.run([way_in, records, one_log, deleting, acting, refusals, staying, interrupted_renewal, tabs, leaving_everywhere,
+             two_users, slow_revocation, leaving, planted_code, external, over_tls, without_quorum, being_secured], stage)

@@ -389,7 +389,7 @@ ROUTES = [(method, re.compile(f"^{path}$"), handler) for method, path, handler i
     ("GET", "/v1/quotas", lambda *_: {"quotas": [{"name": "client-id=etl", "append_rate": None, "read_rate": 1 << 20}]}),
     ("GET", "/v1/transactions", lambda world, _: {"transactions": []}),
     ("GET", "/v1/coordination", coordination),
-    ("GET", "/v1/login", lambda world, _: {"cluster": "warehouse", "secured": False, "providers": []}),
+    ("GET", "/v1/login", lambda world, _: {"cluster": "warehouse", "secured": False, "read_only": False, "providers": []}),
     ("GET", "/v1/logs", lambda world, _: {"logs": [log_of(world, name) for name in world.logs]}),
     ("GET", "/v1/operations",
      lambda world, _: {"operations": [shown(each) for each in world.operations]}),

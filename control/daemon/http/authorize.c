@@ -193,6 +193,12 @@ bool ctl_http_authorize(const struct ctl_http_options *options,
 	return options->guard != NULL || ctl_http_authorize_anonymous(options, request, answer);
 }
 
+bool ctl_http_is_trusted(const struct ctl_http_options *options,
+			 const struct ctl_http_request *request)
+{
+	return options->insecure || (request->peer.local && !ctl_http_is_proxied(request));
+}
+
 bool ctl_http_authorize_anonymous(const struct ctl_http_options *options,
 				  const struct ctl_http_request *request,
 				  struct ctl_http_answer *answer)
@@ -201,8 +207,7 @@ bool ctl_http_authorize_anonymous(const struct ctl_http_options *options,
 	bool reads_records = request->route->rule == CTL_RULE_LOG_READ;
 	char next[384];
 
-	if ((!is_change(request) && !reads_records) || options->insecure ||
-	    (request->peer.local && !ctl_http_is_proxied(request)))
+	if ((!is_change(request) && !reads_records) || ctl_http_is_trusted(options, request))
 		return true;
 	(void)snprintf(next, sizeof(next),
 		       "connect on the node itself, at %s or by the Unix socket; or through 'ssh "

@@ -14,5 +14,8 @@ bool ctl_http_authorize(const struct ctl_http_options *options,
 bool ctl_http_authorize_anonymous(const struct ctl_http_options *options,
 				  const struct ctl_http_request *request,
 				  struct ctl_http_answer *answer);
+/** Whether the peer may make changes and read records without credentials. */
+bool ctl_http_is_trusted(const struct ctl_http_options *options,
+			 const struct ctl_http_request *request);
 
 #endif

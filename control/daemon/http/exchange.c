@@ -156,6 +156,13 @@ bool ctl_http_admit_anonymous(const struct ctl_http_call *call)
 					    call->answer);
 }
 
+bool ctl_http_trusts_anonymous(const struct ctl_http_call *call)
+{
+	const struct exchange *exchange = call->request->connection;
+
+	return ctl_http_is_trusted(&exchange->server->options, call->request);
+}
+
 bool ctl_http_flag(const struct ctl_http_request *request, const char *name)
 {
 	return ctl_http_query_is_yes(ctl_http_query(request, name));

@@ -215,6 +215,8 @@ struct ctl_http_guard {
  * machine change. Without a guard every request is held to it. False: in the answer.
  */
 bool ctl_http_admit_anonymous(const struct ctl_http_call *call);
+/** Whether that would admit a change from this caller. Leaves the answer alone. */
+bool ctl_http_trusts_anonymous(const struct ctl_http_call *call);
 
 /**
  * Answer with a problem document; what the answer had before is freed.

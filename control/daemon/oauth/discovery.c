@@ -82,6 +82,8 @@ static const struct ctl_resource provider = CTL_RESOURCE("Provider", PROVIDER);
 	X(TEXT, cluster, "Its name", call->daemon->config->cluster)                                \
 	X(FLAG, secured, "Whether every request needs credentials",                                \
 	  ctl_gate_mode(call->daemon->gate) == SEAL_MODE_REQUIRED)                                 \
+	X(FLAG, read_only, "Without credentials, changes from this caller's address are refused",  \
+	  !ctl_http_trusts_anonymous(call))                                                        \
 	X(LIST, providers, "External ones first; none in a cluster without a key", providers,      \
 	  .of = &provider)                                                                         \
 	X(LIST, unreachable, "Issuers whose endpoints cannot be determined now", unreachable)

@@ -36,10 +36,15 @@ function offers(can, {log, group}) {
 
 	return {
 		'drain': ofNodes, 'resume': ofNodes, 'balance': ofNodes, 'alter-log': ofLog,
+		'delete-only': log && ofLog.then(alters => !alters && can('delete', {log})), // others find it among the settings
 		'members': any(ofNodes, ofLog), 'cancel': any(ofNodes, ofLog),
 		'make-log': any(can('admin', {resource: 'logs'}), can('create', {resource: 'logs'})),
 		'reset-group': log && group && can('read', {log}).then(reads => reads && can('consume', {consumer_group: group})),
 	};
+}
+
+async function refusedActions(can, visit) {
+	return (await Promise.all(Object.entries(offers(can, visit)).map(async ([action, answer]) => await answer ? [] : action))).flat();
 }
 
 /* One style rule hides these buttons, whichever module draws them. */
@@ -52,15 +57,14 @@ async function askRights() {
 	const visit = route;
 	const can = async (verb, object) => (await get(`/v1/can-i?${new URLSearchParams({verb, ...object})}`)).allowed;
 	const [caller, reads, refused, ...allowed] = await Promise.all([
-		get('/v1/whoami'), visit.log && can('read', {log: visit.log}),
-		Promise.all(Object.entries(offers(can, visit)).map(async ([action, answer]) => await answer ? [] : action)),
+		get('/v1/whoami'), visit.log && can('read', {log: visit.log}), refusedActions(can, visit),
 		...RESOURCES.map(resource => can('read', {resource}))]);
 
 	who = caller;
 	RESOURCES.forEach((resource, at) => (may[resource] = allowed[at]));
 	if (visit === route) {
 		may.lag = may.nodes || reads;
-		withhold(refused.flat());
+		withhold(refused);
 	}
 }
 
@@ -143,10 +147,12 @@ export function show() {
 async function ask() {
 	login = await get('/v1/login');
 	may.logs = isLoggedIn() || !login.secured;
-	if (isLoggedIn())
+	if (isLoggedIn()) {
 		await askRights();
-	else
+	} else {
 		may.nodes = may.services = !login.secured;
+		withhold(await refusedActions(async () => !login.read_only, {log: '*', group: '*'})); // the same in every view
+	}
 }
 
 /** Whether the rights are those of another log or group than the open one. */

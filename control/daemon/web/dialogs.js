@@ -163,6 +163,7 @@ const ACTIONS = {
 	'alter-log': ({log}, view) => tell(settingsOf('Retention').then(settings =>
 		open(alterForm(view.logs.find(one => one.log === log), settings)))),
 	'delete-log': ({log}) => open(deleteForm(log)),
+	'delete-only': ({log}) => open(deleteForm(log)),
 	'reset-group': names => open(resetForm(names)),
 	'drain': ({node}) => open(drainForm(Number(node))),
 	'resume': ({node}) => tell(ask('POST', `/v1/nodes/${node}/resume`)),

@@ -154,7 +154,8 @@ export function showLog(view, name) {
 	const partitions = view.partitions.filter(p => p.log === name);
 	const button = (action, text) => h('button', {type: 'button', 'data-do': action, 'data-log': name}, text);
 
-	fill(byId('log-buttons'), log && [partitions.length > 0 && button('members', 'Members…'), button('alter-log', 'Settings…')]);
+	fill(byId('log-buttons'), log && [partitions.length > 0 && button('members', 'Members…'), button('alter-log', 'Settings…'),
+					  log.managed && button('delete-only', 'Delete…')]);
 	fill(byId('log-notes'), notes(log, partitions));
 	if (!view.status)
 		return;
