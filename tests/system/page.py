@@ -724,7 +724,7 @@ def real_units(on):
             browser.wait("!document.querySelector('#dialog').open", "the dialog closed")
             said = nodes.quorate("log", "describe", "demo").stdout.decode()
             check(f"keeps at least {described}" in said, said)
-        equal(nodes.quorate("log", "describe", "demo", "--api", "no address").stderr, b"", "complaints about an API that the command does not need")
+        equal(nodes.quorate("log", "describe", "demo", "--ca", "bad\nname").stderr, b"", "complaints about an API that the command does not need")
         open_dialog(browser, "alter-log")
         equal(browser.run("return document.forms.form.retention_bytes.value"), "500 MiB", "the field")
         browser.press("tab", "7")
