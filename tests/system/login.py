@@ -329,7 +329,8 @@ def slow_revocation(on):
     browser.run(WITHHOLD_ANSWERS)
     browser.click("[data-log-out]")
     browser.wait("window.withheld", "the revocation", 60)
-    equal((browser.text("body").strip(), session_of(browser), browser.run("return withheld.keepalive")), ("", None, True), "the text, the tokens, and keepalive")
+    equal((browser.text("body").strip(), session_of(browser), browser.run("return withheld.keepalive")), ("", None, True),
+          "the text, the tokens, and keepalive")
     browser.close_tab(first)
     look(browser, "Log in", "#door button")
     equal(browser.text("#failure"), "", "the refusal of a token")
