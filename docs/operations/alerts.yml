@@ -60,7 +60,7 @@ groups:
           description: >-
             A device that failed a write is not trusted again before a restart. Look at its disk (dmesg, smartctl), then restart
             that node's quorated; if it happens again, replace the disk and start the node with an empty directory and
-            'quorated --lost-data': see "One lost node" in backup.md.
+            'quorated --lost-data': see "A node has lost its disk" in recovery.md.
 
       - alert: QuorateStoreDamaged
         expr: quorate_failed_replicas{reason="corrupt"} > 0
