@@ -85,7 +85,7 @@ cluster_tests = {
   'machine_repairs': {'timeout': 420, 'gate': true, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'machine_restores': {'timeout': 900, 'needs': [quorate_controld_exe, libquorate.get_shared_lib()]},
   'machine_survivors': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
-  'runtimes': {'timeout': 300, 'gate': true, 'tools': ['runtimes'], 'needs': [libquorate.get_shared_lib()]},
+  'runtimes': {'timeout': 300, 'tools': ['runtimes'], 'needs': [libquorate.get_shared_lib()]},
   'elections': {'timeout': 420, 'gate': true, 'needs': [libquorate.get_shared_lib()]},
   'elected_jobs': {'timeout': 300, 'gate': true},
   'groups': {'timeout': 420, 'needs': [libquorate.get_shared_lib()]},
@@ -326,7 +326,7 @@ long_tests = [
   'scrub', 'seaweedfs', 'service_api', 'service_call', 'service_cli', 'service_dns', 'service_faults', 'service_files', 'service_health',
   'service_library', 'service_log', 'service_monitor', 'service_page', 'soak', 'space', 'systemd', 'tickets', 'transaction_cli',
   'transaction_outcomes', 'truth', 'tutorial', 'upgrade', 'log_restore_faults', 'narrow_link', 'health', 'java_binding', 'linearizable',
-  'kafka_debezium', 'kafka_streams', 'tls_upgrade', 'wheel', 'debian_python',
+  'kafka_debezium', 'kafka_streams', 'tls_upgrade', 'wheel', 'debian_python', 'runtimes',
 ]
 
 system_tests = {
