@@ -237,7 +237,7 @@ static qr_ns survey_cluster(struct ctl_lag *lag, struct ctl_lag_survey *survey)
 	return pause_ns;
 }
 
-/* Whoever asked for the machines may come back only after several more surveys. */
+/* A client that has asked for the machines may return only after several more surveys. */
 static void inherit_machines(struct ctl_lag_survey *survey, const struct ctl_lag_survey *previous)
 {
 	survey->machines = json_incref(previous->machines);
