@@ -41,7 +41,7 @@ def running():
 
 def patiently(request):
   """Repeat a request while its error asks for that, as a client does."""
-  return wait_for(lambda: [error] if (error := request()) not in (LOADING, TIMED_OUT) else None, 120, "an answer")[0]
+  return wait_for(lambda: [error] if (error := request()) not in (LOADING, TIMED_OUT, gateways.NOT_LEADER) else None, 120, "an answer")[0]
 
 
 def started(site, name, bumping=False, timeout_ms=60000):
