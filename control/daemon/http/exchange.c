@@ -35,6 +35,7 @@
 #include <string.h>
 
 #define HEADERS_MAX ((size_t)16 << 10)
+#define QUERY_MAX ((size_t)32 << 10)	/* holds any position, with its separators escaped */
 #define DISCARD_MAX ((uint64_t)1 << 20) /* bytes of a body that are read only to be thrown away */
 #define LARGE_MAX ((size_t)128 << 20)	/* of all large bodies together */
 #define AUDITED_MAX 1024u		/* a refused body up to this size is parsed for the audit */
@@ -184,8 +185,7 @@ static void refuse_busy(struct exchange *exchange, const char *what)
 				 "This daemon is being stopped");
 		return;
 	}
-	ctl_http_problem(&exchange->answer, 429, "too-many-requests",
-			 "try again after the time in Retry-After",
+	ctl_http_problem(&exchange->answer, 429, "too-many-requests", "try again in a moment",
 			 "the daemon has reached its limit of concurrent %s", what);
 	exchange->answer.retry_after_s = RETRY_AFTER_S;
 }
@@ -473,16 +473,20 @@ static bool check_form(struct exchange *exchange, const char *version)
 	struct ctl_http_answer *answer = &exchange->answer;
 	const union MHD_ConnectionInfo *info = MHD_get_connection_info(
 		exchange->connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE);
-	/* A token has its own limit, and is never passed on. */
 	const char *credentials = ctl_http_header(&exchange->request, "Authorization");
-	size_t header_bytes =
-		info == NULL ? 0
-			     : info->header_size - (credentials != NULL ? strlen(credentials) : 0);
+	size_t query_bytes = strlen(exchange->target) - strlen(exchange->path);
+	/* The token and the query have their own limits. */
+	size_t exempt_bytes = query_bytes + (credentials != NULL ? strlen(credentials) : 0);
+	size_t header_bytes = info == NULL ? 0 : info->header_size - exempt_bytes;
 	bool clean = true;
 
 	(void)MHD_get_connection_values(exchange->connection, MHD_GET_ARGUMENT_KIND, check_argument,
 					&clean);
-	if (header_bytes > HEADERS_MAX) {
+	if (query_bytes > QUERY_MAX) {
+		ctl_http_problem(answer, 414, "query-too-long", "send fewer or shorter parameters",
+				 "the query has %zu bytes; the limit is %zu", query_bytes,
+				 QUERY_MAX);
+	} else if (header_bytes > HEADERS_MAX) {
 		ctl_http_problem(answer, 431, "headers-too-large",
 				 "send fewer or shorter headers; a browser may have cookies to "
 				 "delete",

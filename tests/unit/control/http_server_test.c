@@ -475,6 +475,22 @@ static void headers_have_a_limit(void **state)
 	free(headers);
 }
 
+static void a_query_has_its_own_limit(void **state)
+{
+	char *headers = NULL;
+	char *line = NULL;
+
+	(void)state;
+	assert_true(asprintf(&headers, "X: %015000d\r\n", 0) > 0);
+	assert_true(asprintf(&line, "GET /absent?from=%032000d", 0) > 0);
+	assert_true(fails(line, headers, NULL, 404, "no-such-route"));
+	free(line);
+	assert_true(asprintf(&line, "GET /absent?from=%033000d", 0) > 0);
+	assert_true(fails(line, "", NULL, 414, "query-too-long"));
+	free(line);
+	free(headers);
+}
+
 static void what_is_no_http_does_not_end_the_server(void **state)
 {
 	static const char *const texts[] = {
@@ -540,6 +556,7 @@ int main(void)
 		cmocka_unit_test(the_unix_socket_is_for_its_owner_who_may_do_everything),
 		cmocka_unit_test(a_browser_or_proxy_at_the_unix_socket_is_held_to_the_rules),
 		cmocka_unit_test(headers_have_a_limit),
+		cmocka_unit_test(a_query_has_its_own_limit),
 		cmocka_unit_test(what_is_no_http_does_not_end_the_server),
 		cmocka_unit_test(one_connection_takes_many_requests),
 	};
