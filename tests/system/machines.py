@@ -462,6 +462,8 @@ def retention(_):
       producer.append("x", partition=1)
     wait_for(lambda: client.offsets("plain")[1].start == 1, 120, "the expiry of a later record")
     equal(([offsets.start for offsets in client.offsets("machine").values()], count_in(client, "machine")), ([0, 0, 0], 2), "the starts and the count")
+    for change in (("--retention-bytes", "1"), ("--compaction", "on")):
+      check(b"would" not in nodes.quorate("log", "alter", "machine", *change).stderr, f"{change} announces a loss")
     for partition in (1, 2):
       refused = nodes.quorate("log", "trim", f"machine/{partition}", "--before", "1", "--yes", check=False)
       check(refused.returncode != 0 and b"its state machine needs" in refused.stderr, f"an operator's trim: {refused}")

@@ -125,8 +125,7 @@ static char *find_loss(const struct ctl_http_call *call, const struct ctl_log_ch
 
 	while (!ctl_loss_can_count(change, wait.picture->cluster) && look_again(call, &wait))
 		continue;
-	if (change->after.retention_age_ms != 0)
-		(void)!ctl_ledger_connect(call->daemon->ledger, &client);
+	(void)!ctl_ledger_connect(call->daemon->ledger, &client);
 	loss = ctl_loss_of_change(change, wait.picture->cluster, client);
 	ctl_watch_release(call->daemon->watch, wait.picture);
 	quorate_close(client);

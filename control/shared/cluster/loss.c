@@ -8,6 +8,7 @@
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
 #include "control/shared/base/units.h"
+#include "control/shared/cluster/holder.h"
 #include "control/shared/cluster/positions.h"
 
 #include <stdlib.h>
@@ -137,6 +138,18 @@ static bool count_expired(struct quorate_client *client, const char *log, uint64
 	return true;
 }
 
+/** False if the log's nodes do not answer. */
+static bool is_machine(struct quorate_client *client, const char *log)
+{
+	json_t *summary = NULL;
+	bool is_found = client != NULL &&
+			ctl_holder_find_machine(client, log, &summary) == QUORATE_OK &&
+			json_is_object(summary);
+
+	json_decref(summary);
+	return is_found;
+}
+
 /* Begin a further clause of the text. Returns its argument. */
 static char **next_clause(char **text)
 {
@@ -174,6 +187,9 @@ char *ctl_loss_of_change(const struct ctl_log_change *change, const struct ctl_c
 	char *text = NULL;
 
 	if (is_counted && contents.records == 0)
+		return NULL;
+	/* Retention and compaction spare the log of a state machine. */
+	if (is_counted && !effects.moves_keys && is_machine(client, change->log))
 		return NULL;
 	if (is_counted && effects.retention_age_ms != 0) {
 		is_counted = count_expired(client, change->log, effects.retention_age_ms,

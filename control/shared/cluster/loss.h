@@ -34,7 +34,7 @@ struct ctl_log_change {
 bool ctl_loss_is_possible(const struct ctl_log_change *change);
 /** False while a partition of the log has no leader that can count its records. */
 bool ctl_loss_can_count(const struct ctl_log_change *change, const struct ctl_cluster *cluster);
-/** Blocks while it searches the log by time. Without a `client` that search counts as failed. */
+/** Blocks while it queries the log's nodes. Without a `client`, those queries count as failed. */
 char *ctl_loss_of_change(const struct ctl_log_change *change, const struct ctl_cluster *cluster,
 			 struct quorate_client *client);
 char *ctl_loss_of_trim(const char *log, uint64_t records);
