@@ -257,6 +257,7 @@ def gaps(site):
     check(b"may lack keys" in early[0].body and early[1].status == 200, f"reads that end inside the compacted records: {early[0].body}")
     browser = load(site, "log=gaps")
     listed(browser, places[100:])
+    look(browser, "^Up to 300 records", "#log-offsets")
     browser.click("#records-older")
     listed(browser, places)
     log = Log(site, "held")
@@ -312,6 +313,12 @@ def positions(site):
     listed(browser, [(1, offset) for offset in range(150, 300)])
     go_to(browser, offset="")
     listed(browser, [(1, offset) for offset in range(200, 300)])
+    go_to(browser, offset="0")
+    listed(browser, [(1, offset) for offset in range(100)])
+    site.nodes.quorate("log", "trim", "placed/1", "--before", "280", "--yes")
+    browser.click("#records-more")
+    listed(browser, [(1, offset) for offset in range(280, 300)])
+    look(browser, "The next records were deleted", "#records-state")
     go_to(browser, partition="", offset="290")
     listed(browser, [(0, offset) for offset in range(290, 300)])
     equal(browser.run("return location.hash"), "#log=placed&partition=0&offset=290", "the address")
@@ -333,10 +340,16 @@ def appending(site):
     browser = load(site, "log=tried")
     look(browser, "Append", "#records-append")
     browser.click("#records-append")
-    fill_in(browser, "form", key="ada", partition="9", data=value, headers="a=b=c\nempty")
+    fill_in(browser, "form", key="ada")
+    check(browser.run("return document.querySelector('#buttons .primary').disabled"), "Enter after the key would append an empty value")
+    fill_in(browser, "form", partition="9", data=value, headers="a=b=c\nsource: shop")
+    look(browser, "NAME=VALUE on each line", "#dialog .problem")
+    check(browser.run("return document.querySelector('#buttons .primary').disabled"), "a header without = can be appended")
+    fill_in(browser, "form", headers="a=b=c\n\nempty=")
     is_legible(browser, "append")
     browser.click("#buttons .primary")
     look(browser, "partition", "#dialog .problem")
+    check("openapi" not in browser.text("#dialog"), "advice for programs")
     fill_in(browser, "form", partition="2")
     browser.run(LOSE_AN_ANSWER)
     browser.click("#buttons .primary")
@@ -346,6 +359,23 @@ def appending(site):
     listed(browser, [(2, 0)])
     equal([(one["key"], one["data"], one["headers"]) for one in log.get().json["records"]],
           [("ada", value, [{"name": "a", "value": "b=c"}, {"name": "empty", "value": ""}])], "the log")
+    browser.click("#records-append")
+    equal(browser.text("#records-appended"), "", "the report of the last append, during the next")
+
+
+def dead_partition(site):
+    """the list names a partition that does not answer, and shows another one on request"""
+    site.change("post", "/v1/logs", {"log": "halved", "partitions": 3, "replicas": 1})
+    partitions = site.local().get("/v1/logs/halved?fresh=1")["partitions"]
+    alive = next(one["partition"] for one in partitions if one["members"]["voters"] != [3])
+    equal(site.local().ask("post", f"/v1/logs/halved/records?partition={alive}", b"x", BINARY).status, 200, "an append")
+    site.nodes.stop(3)
+    browser = load(site, "log=halved")
+    look(browser, "node 3.*To read one of the other partitions", "#records-state")
+    go_to(browser, partition=str(alive))
+    listed(browser, [(alive, 0)])
+    site.nodes.start(3)
+    site.nodes.wait_healthy()
 
 
 def deleted(site):
@@ -386,4 +416,5 @@ def rights(site):
 
 
 if __name__ == "__main__":
-    tap.run([what_is_stored, formatted_json, whole_records, newest, paging, gaps, many_partitions, positions, appending, deleted, rights], stage)
+    tap.run([what_is_stored, formatted_json, whole_records, newest, paging, gaps, many_partitions, positions, appending, dead_partition,
+             deleted, rights], stage)

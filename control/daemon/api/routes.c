@@ -110,7 +110,7 @@ static const struct ctl_http_route routes[] = {
 	{ACTION(GET, "/v1/coordination", NULL, "", "getCoordination", "The elections and state machines of all logs"),
 	 ctl_api_get_coordination, CTL_RULE_NODES_READ, TEXT("logs",
 	      ANSWERS(OBJECT(200, "The daemon's latest survey", ctl_api_coordination)),
-	      .about = "The daemon surveys the nodes in the background, for a minute after each request. If taken_ms is null, ask again.")},
+	      .about = "The answer comes from an earlier survey of the nodes, and the request orders the next one. If taken_ms is null or too old, ask again.")},
 	{&ctl_action_create_log, ctl_api_create_log, CTL_RULE_LOG_CREATE,
 	 TEXT("logs", ANSWERS(OBJECT(200, "Dry run: where its partitions would be", ctl_api_placement),
 		      MADE(201, "All its partitions have a leader", ctl_api_log),

@@ -180,7 +180,7 @@ void ctl_gate_refuse_stale(const struct ctl_http_call *call)
 			 "ask the daemon of another node, or 'quorate status' as a holder of the "
 			 "cluster's key",
 			 "this daemon cannot confirm the current permissions: the control log does "
-			 "not answer, or is ahead of it");
+			 "not answer, or the daemon has not caught up with that log");
 	answer->retry_after_s = 1;
 }
 

@@ -4,7 +4,8 @@
 import {credentials, end, isLoggedIn, renew} from './session.js';
 
 const PATIENCE_MS = 8000;
-const SLOW_MS = 60000; // what makes something may wait for leaders
+const SLOW_MS = 60000; // for requests that may wait for leaders, which the daemon reports itself
+const ASKS_LEADERS = /^\/v1\/logs\/[^/]+\/(records|consumer-groups|election)/;
 
 /** What went wrong, with the cause and the next step. */
 export class Problem extends Error {
@@ -12,7 +13,7 @@ export class Problem extends Error {
 		super(document.detail ?? document.title);
 		this.title = document.title ?? 'It did not work';
 		this.code = document.type?.split('/').pop();
-		this.next = document.next;
+		this.next = document.next?.includes('/openapi.json') ? undefined : document.next; // advice for programs
 		this.status = document.status;
 	}
 }
@@ -77,7 +78,7 @@ export async function ask(method, path, body, key) {
 			method,
 			headers: {Accept: 'application/json', ...(body && {'Content-Type': 'application/json'}), ...(key && {'Idempotency-Key': key})},
 			body: body && JSON.stringify(body),
-			signal: AbortSignal.timeout(method === 'GET' ? PATIENCE_MS : SLOW_MS),
+			signal: AbortSignal.timeout(method === 'GET' && !ASKS_LEADERS.test(path) ? PATIENCE_MS : SLOW_MS),
 		});
 		text = await response.text(); // which takes its time, too, and may break off
 	} catch (error) {

@@ -50,7 +50,7 @@ export function notify(error) {
 
 const expectationOf = input => new Problem({title: `Check ‘${input.previousElementSibling.textContent}’`,
 					    detail: `it needs ${input.dataset.expects}`});
-const malformedInput = () => dialog.querySelector('[data-expects]:invalid');
+const malformedInput = () => [...dialog.querySelectorAll('[data-expects]:invalid')].find(input => input.value);
 
 /* The daemon names a wrong value by its member in the API. A person knows the field's label. */
 function inOwnWords(error) {
@@ -131,6 +131,10 @@ function startOver() {
 }
 
 function takeInput({target}) {
+	const {lines, expects} = target.dataset;
+
+	if (lines) // the pattern of each line, because a textarea has no attribute 'pattern'
+		target.setCustomValidity(target.value.split('\n').every(line => new RegExp(lines).test(line)) ? '' : expects);
 	accepted = target.id === 'accept' && target.checked;
 	if (target.id === 'accept')
 		render();

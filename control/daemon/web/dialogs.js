@@ -69,7 +69,8 @@ function makeForm(settings) {
 		title: 'Create a log',
 		...rulesPreview(settings),
 		fields: () => [
-			field('Name', 'log', {required: true, pattern: NAME, maxlength: 249, spellcheck: 'false'},
+			field('Name', 'log', {required: true, pattern: NAME, maxlength: 249, spellcheck: 'false',
+					      'data-expects': 'only letters, digits, dots, dashes and underscores, and no dash at the start'},
 			      'letters, digits, dots, dashes, underscores'),
 			h('details', {'data-key': 'more'}, h('summary', {}, 'Partitions, retention and other settings'), h('div', {class: 'fields'},
 			  number('Partitions', 'partitions', 1024, 'each has an order of its own'),

@@ -71,7 +71,7 @@ function placeOf(partition, node) {
 function quorumOf({voters, outgoing, present, needed, irreplaceable, survives}) {
 	return {
 		pips: voters.map(node => present.includes(node)),
-		spoken: `voters ${list(voters)}, ${needed} needed: `,
+		spoken: voters.length > 0 && `voters ${list(voters)}, ${needed} needed: `,
 		word: irreplaceable ? 'no election'
 		    : survives < 0 ? 'no quorum' : survives === 0 ? 'none may fail' : `${survives} may fail`,
 		level: survives < 0 ? 'bad' : survives === 0 && voters.length > 1 ? 'warn' : '',

@@ -141,7 +141,9 @@ export function reasonOf({code, message, next}, {partition, offset}) {
 		return `This log has no partition ${partition}.`;
 	if (code === 'out-of-range' && offset)
 		return `Partition ${partition} ends before offset ${offset}.`;
-	return [sentence(message), ' ', next && !next.includes('/openapi.json') && h('b', {}, sentence(next))];
+	const advice = code === 'log-unavailable' && !partition ? 'to read one of the other partitions, search for its number' : next;
+
+	return [sentence(message), ' ', advice && h('b', {}, sentence(advice))];
 }
 
 /* Returns the record, or the reason why there is none. */

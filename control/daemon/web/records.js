@@ -24,7 +24,7 @@ const TEXT_FIELDS = ['key', 'contains', 'partition', 'offset'];
 let log = '';
 let refused = ''; // the log whose counts the daemon has refused
 let is_missing = false; // the log does not exist, which the view says
-let list = null; // of the current search: {query, rows, next, more, hasOlder, problem, isBusy, isDenied, hasSkipped}
+let list = null; // of the current search: {query, rows, next, more, hasOlder, problem, isBusy, isDenied, hasSkipped, hasGap}
 
 const pause = ms => new Promise(done => setTimeout(done, ms));
 const given = values => Object.fromEntries(Object.entries(values).filter(([, value]) => value));
@@ -48,13 +48,14 @@ function rowOf(record) {
 }
 
 function state() {
-	const {problem, query, rows, more, hasOlder, hasSkipped} = list;
+	const {problem, query, rows, more, hasOlder, hasSkipped, hasGap} = list;
 	const button = (id, text) => h('button', {type: 'button', id, 'data-key': id}, text);
 
 	if (list.next === null && !problem)
 		return h('p', {class: 'quiet'}, 'Reading…');
 	const words = [`${many(rows.length, 'record')} shown.`,
 		       query.offset && rows[0]?.offset > Number(query.offset) && `No record has offset ${query.offset}, so the list begins at the next one.`,
+		       hasGap && 'The next records were deleted meanwhile, so the list begins again after them.',
 		       hasSkipped && 'Records come faster than the page reads them, so it skips to the newest.',
 		       isLive() ? 'Waiting for new ones.' : more && 'The log continues.'];
 
@@ -85,7 +86,7 @@ function positionBefore(rows, next) {
 	return {offsets: moved.join(','), id, isStart: moved.every(pair => pair.endsWith(':0'))};
 }
 
-/* A request's headers may have 16 KiB, so the separators of positions stay unescaped. */
+/* A query may have 32 KiB, and this one can hold two positions, so their separators stay unescaped. */
 function askPage({log: name, query: {key, contains, partition}}, more) {
 	const query = String(new URLSearchParams(given({key, contains, partition, ...more})));
 
@@ -141,12 +142,16 @@ async function readNewer(mine) {
 
 	if (isNewest(mine) && (is_first || (mine.more && isLive())))
 		return {...await readLast(mine), hasSkipped: !is_first};
-	const page = await askPage(mine, {...is_first ? {since, from: offset} : {from: mine.next, wait: isLive() && WAIT_S},
-					  deleted: 'skip', limit: isLive() ? SHOWN : PAGE});
-	const rows = [...mine.rows, ...page.records.map(rowOf)];
+	const query = {...is_first ? {since, from: offset, deleted: 'skip'} : {from: mine.next, wait: isLive() && WAIT_S}, limit: isLive() ? SHOWN : PAGE};
+	let hasGap = false;
+	const page = await askPage(mine, query).catch(error => {
+		hasGap = !is_first && error.code === 'out-of-range';
+		return hasGap ? askPage(mine, {...query, deleted: 'skip'}) : Promise.reject(error);
+	});
+	const rows = [...hasGap ? [] : mine.rows, ...page.records.map(rowOf)];
 	const hasOlder = is_first ? Boolean(since || offset) && !positionBefore(rows, page.next).isStart : mine.hasOlder || rows.length > SHOWN;
 
-	return {rows: rows.slice(-SHOWN), next: page.next, more: page.more, hasOlder};
+	return {rows: rows.slice(-SHOWN), next: page.next, more: page.more, hasOlder: hasOlder || hasGap, hasGap: hasGap || (isLive() && mine.hasGap)};
 }
 
 async function readOlder(mine) {
@@ -188,7 +193,7 @@ async function readOn(mine) {
 
 /* A copy of the list replaces it, so that a read which is still waiting changes nothing. */
 async function showOlder() {
-	const mine = list = {...list, isBusy: true, hasSkipped: false};
+	const mine = list = {...list, isBusy: true, hasSkipped: false, hasGap: false};
 	const [first] = mine.rows, box = byId('records-box');
 
 	byId('records-live').checked = false;
@@ -247,13 +252,14 @@ function showAppended(name, place) {
 
 /* ---- counts and offsets ---- */
 
-function offsets({partitions}) {
+function offsets({partitions, compaction}) {
 	const known = partitions.filter(one => one.end !== null);
 	const count = known.reduce((sum, one) => sum + one.end - one.start, 0);
 	const figures = one => one.end === null ? ['–', '–', '–', '–'] : [one.start, one.end, one.end - one.start].map(whole).concat(bytes(one.log_bytes));
 
-	return [h('summary', {}, known.length < partitions.length && 'At least ', h('strong', {}, many(count, 'record')),
+	return [h('summary', {}, known.length < partitions.length ? 'At least ' : (compaction ?? 'off') !== 'off' && 'Up to ', h('strong', {}, many(count, 'record')),
 		  ` in ${many(partitions.length, 'partition')}, ${bytes(known.reduce((sum, one) => sum + one.log_bytes, 0))} on disk`),
+		h('p', {class: 'quiet'}, 'These counts include the records that were compacted away or aborted.'),
 		h('div', {class: 'scroll', tabindex: 0, role: 'region', 'aria-label': 'Offsets'}, h('table', {},
 		  h('thead', {}, h('tr', {}, h('th', {scope: 'col'}, 'Partition'),
 				   ['First offset', 'Next offset', 'Records', 'On disk'].map(title => h('th', {scope: 'col', class: 'figure'}, title)))),
@@ -336,7 +342,10 @@ function frame() {
 const BUTTONS = {
 	'records-more': () => readOn(list),
 	'records-older': showOlder,
-	'records-append': name => openDialog(appendForm(name, place => showAppended(name, place))),
+	'records-append'(name) {
+		fill(byId('records-appended'));
+		openDialog(appendForm(name, place => showAppended(name, place)));
+	},
 };
 
 /* A click anywhere in a row opens its record, unless it selects text or asks for a new tab. */

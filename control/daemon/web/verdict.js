@@ -81,7 +81,7 @@ export function verdict(view) {
 	if (idle.length)
 		return [heading('bad', `${many(idle.length, 'partition')} cannot be appended to`),
 			h('p', {}, `${list(naming(idle.map(p => p.name)))} ${idle.length > 1 ? 'have' : 'has'} no leader with a quorum. `,
-			  idle.length < logs.length ? 'The other logs take appends, but an undecided transaction may hold their readers back.' : 'No log is working.', weakest)];
+			  idle.length < logs.length ? 'The other partitions take appends, but an undecided transaction may hold their readers back.' : 'No log is working.', weakest)];
 	if (!status.healthy)
 		return [heading('warn', `Every log works, with ${many(status.problems.length, 'problem')}`),
 			h('p', {}, endurance(logs), weakest)];

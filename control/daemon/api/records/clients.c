@@ -270,7 +270,7 @@ struct ctl_lease *ctl_clients_continue(const struct ctl_http_call *call, enum ct
 	(void)pthread_mutex_unlock(&pool->lock);
 	if (lease == NULL) {
 		ctl_http_problem(call->answer, 429, "too-many-requests",
-				 "try again after the time in Retry-After, or at another daemon",
+				 "try again in a moment, or at another daemon",
 				 "the daemon has reached its limit of concurrent %s",
 				 limits[use].name);
 		call->answer->retry_after_s = 1;

@@ -125,7 +125,7 @@ void ctl_records_problem(const struct ctl_http_call *call, unsigned status, cons
 	ctl_http_problem(
 		call->answer, status, code,
 		status == 503
-			? "try again after the time in Retry-After"
+			? "try again in a moment"
 			: "follow the advice in 'detail'; /openapi.json describes the request",
 		"%s", reason);
 	if (status == 503)
