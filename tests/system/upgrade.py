@@ -184,10 +184,13 @@ def a_machine_changes_its_version_with_the_confirmation():
 
 
 def the_archive_passes_between_builds():
-    """A cluster of 0.5.0 with an archive upgrades under load, goes back and upgrades again; all stages offload to one timeline, and can be restored"""
+    """A cluster of 0.5.0 with an archive and a state machine upgrades under load, goes back and upgrades again; every stage can be restored"""
     released = released_build()
     with tap.small_cluster({**SETTINGS, "storage": {"snapshot": "2M"}}, security="key") as nodes, Daemons(nodes) as daemons:
         archive, values = archiving.Archive(nodes), []
+
+        def connect_with_key():
+            return machines.quorate.Client(nodes.endpoints(), nodes.name, key_file=nodes.key_file)
 
         def offload_through(leader):
             def is_offloaded():
@@ -208,33 +211,40 @@ def the_archive_passes_between_builds():
         daemons.wait_ready()
         archive.enable()
         nodes.quorate("log", "create", "long", "--local-bytes", "1M")
+        nodes.quorate("log", "create", "counter", "--partitions", "3")
         timeline = archive.status()["timeline"]
         offload_through(1)
         stages = []
-        with Stream(nodes, "one", rate=500) as stream, Reader(nodes, "reader") as reader:
+        with Stream(nodes, "one", rate=500) as stream, Reader(nodes, "reader") as reader, \
+                connect_with_key() as client, client.machine("counter", machines.Tally()) as counter:
             for build in (tap.BUILD, released, tap.BUILD):
                 for node, leaders in ((1, (1, 2)), (2, ()), (3, (3,))):
                     change(nodes, daemons, node, build)
                     for leader in leaders:
                         offload_through(leader)
-                streamed = nodes.end("demo")
-                stages.append((build, streamed, len(values), archive.wait_restorable()))
+                machines.snapshot(counter)
+                stages.append((build, nodes.end("demo"), len(values), counter.submit("x").result(60), archive.wait_restorable()))
                 for nodes.build in (released, tap.BUILD):
                     nodes.quorate_log("archive", "verify", archive.url, "--archive-key", archive.key_file)
             confirm(nodes, daemons, 1)
             offload_through(2)
+            machines.snapshot(counter)
+            commands = counter.submit("x").result(60)
             stream.finish()
             verify(nodes, [stream])
             reader.finish(lines := read_lines(nodes))
-        stages.append((tap.BUILD, len(lines), len(values), archive.wait_restorable()))
+        stages.append((tap.BUILD, len(lines), len(values), commands, archive.wait_restorable()))
         equal(archive.status()["timeline"], timeline, "the timeline")
-        for nodes.build, streamed, count, moment_s in stages:
+        equal([stage[3] for stage in stages], [2, 4, 6, 8], "the state machine's results")
+        for nodes.build, streamed, count, commands, moment_s in stages:
             restoring.rebuild(nodes, daemons, *restoring.source(archive, moment_s), "--timeline", timeline)
             daemons.start()
             daemons.wait_ready()  # Only the daemons know the created log.
             restored = read_lines(nodes)
             check(len(restored) >= streamed and restored == lines[:len(restored)], f"{nodes.build} restored other streamed records")
             check(nodes.quorate("read", "long", "--timeout", "60").stdout.split() == values[:count], f"{nodes.build} restored other offloaded records")
+            with connect_with_key() as client:
+                equal(machines.count_in(client, "counter"), commands, f"the state that {nodes.build} restored")
 
 
 def recovery_across_the_upgrade():
