@@ -119,7 +119,7 @@ def count_stream(build: str, stream: Stream, with_instructions: bool, profile: s
 
 
 def options(parser: Parser) -> None:
-  parser.subset("--loads", [*LOADS, *STREAMS], f"docs/benchmarks/counts.md describes them; {', '.join(STREAMS)} run on veth", LOADS)
+  parser.subset("--loads", [*LOADS, *STREAMS], f"docs/internals/counts.md describes them; {', '.join(STREAMS)} run on veth", LOADS)
   parser.flag("--no-instructions", "run without valgrind")
   parser.option("--profiles PREFIX", str, None, "keep each load's profile for callgrind_annotate, as PREFIX.LOAD")
   parser.json()

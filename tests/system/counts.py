@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Bounds on what a record costs the leader. The loads run in virtual time, so a busy machine does not matter.
 
-If a change exceeds a bound, docs/benchmarks/counts.md shows how to find the cause.
+If a change exceeds a bound, docs/internals/counts.md shows how to find the cause.
 """
 
 import json
