@@ -114,7 +114,8 @@ def main() -> int:
   arguments = parse(cores)
   logs = pathlib.Path("build-logs").absolute()
   logs.mkdir(exist_ok=True)
-  for number in (signal.SIGTERM, signal.SIGHUP):
+  # A shell's background job ignores SIGINT and SIGQUIT. Without a handler here, the tests would inherit that.
+  for number in (signal.SIGTERM, signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
     signal.signal(number, signal.default_int_handler)
   # Other runs use build/, which may have any options.
   ledger = Ledger("test") if arguments.all or arguments.gate else None

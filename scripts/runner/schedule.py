@@ -41,7 +41,7 @@ class Job:
   after: "Job | None" = None  # it starts when that job has succeeded, and never if that job fails
   env: dict[str, str] = dataclasses.field(default_factory=dict)
   cwd: str | None = None
-  timeout_s: float = 3600.0
+  timeout_s: float = 4 * 3600.0  # a background job can wait for hours behind the system tests
   tools: tuple[str, ...] = ()  # the groups of scripts/packages.txt that it needs
   is_repeat: bool = False
 
