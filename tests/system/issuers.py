@@ -133,9 +133,9 @@ def page(on):
         wait_for(lambda: session_of(browser)["access"] != first, PATIENCE_S, "another token")
         tap.equal(ask(on, session_of(browser)["access"])[1].get("roles"), ["operator"], "the roles of the new token")
         browser.click("[data-log-out]")
+        look(browser, "corp did not revoke them", "#failure")  # it does so only for clients with a secret
         for tab in tabs:
             browser.switch(tab)
-            look(browser, "corp did not revoke them", "#failure")  # it does so only for clients with a secret
             look(browser, "Log in with corp", "#door .primary")
             tap.check("demo" not in browser.text("body"), "the cluster still shows")
 
