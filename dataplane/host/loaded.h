@@ -10,6 +10,9 @@
 #include <stdbool.h>
 
 /* The libcurl that is loaded may be newer than its headers were. These numbers are its ABI. */
+#if LIBCURL_VERSION_NUM < 0x074d00 /* 7.77 */
+#define CURLOPT_CAINFO_BLOB ((CURLoption)(CURLOPTTYPE_BLOB + 309))
+#endif
 #if LIBCURL_VERSION_NUM < 0x075000 /* 7.80 */
 #define CURLOPT_PREREQFUNCTION ((CURLoption)(CURLOPTTYPE_FUNCTIONPOINT + 312))
 #define CURLOPT_PREREQDATA ((CURLoption)(CURLOPTTYPE_OBJECTPOINT + 313))
