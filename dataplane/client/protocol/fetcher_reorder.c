@@ -120,12 +120,13 @@ static enum verdict take_piece(struct dp_fetcher *fetcher, const struct wire_rec
 static enum verdict take_gap(struct dp_fetcher *fetcher, qr_offset end, uint64_t time_ns)
 {
 	const struct wire_records gap = {.kind = WIRE_CHUNK_GAP, .time_ns = time_ns};
+	const struct qr_span empty = {(const uint8_t *)"", 0}; /* readers add to the pointer */
 
 	if (!fetcher->config.follow && end > fetcher->config.until)
 		end = fetcher->config.until;
 	if (end <= fetcher->next || fetcher->done)
 		return USELESS;
-	deliver(fetcher, fetcher->next, (uint32_t)(end - fetcher->next), &gap, (struct qr_span){0});
+	deliver(fetcher, fetcher->next, (uint32_t)(end - fetcher->next), &gap, empty);
 	return TAKEN;
 }
 
