@@ -15,7 +15,7 @@ static const struct io_copies files = {
 
 struct qr_leap store_leap_load(const struct store_directory *directory)
 {
-	uint8_t bytes[FILE_BYTES + 1];
+	uint8_t bytes[FILE_BYTES + 1] = {0};
 	struct io_copy copy = {.bytes = bytes};
 	struct qr_reader reader = qr_reader_over(bytes + IO_COPIES_HEADER_BYTES, 8);
 	struct store_problem ignored;
