@@ -128,15 +128,14 @@ static void notice_connection(void *context, struct MHD_Connection *connection,
 	struct ctl_http_port *port = context;
 
 	if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-		const union MHD_ConnectionInfo *tls =
-			MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+		/* Each answer of libmicrohttpd 1.0 overwrites the previous one. */
+		const union MHD_ConnectionInfo *info =
+			MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD);
 
-		*socket_context = ctl_http_link_open(
-			&port->links,
-			MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
-				->connect_fd);
-		if (tls != NULL)
-			give_certificate(port->server, tls->tls_session, *socket_context);
+		*socket_context = ctl_http_link_open(&port->links, info->connect_fd);
+		info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+		if (info != NULL)
+			give_certificate(port->server, info->tls_session, *socket_context);
 	} else {
 		ctl_http_link_close(&port->links, *socket_context);
 	}
