@@ -138,6 +138,7 @@ static bool set_target(struct dp_exchange *exchange, const struct dp_http_target
 	dp_bytes_add_text(&url, path != NULL ? path->data : "");
 	is_set = !url.is_short && DP_CURL_SET(handle, URL, url.data);
 	dp_bytes_fini(&url);
+	exchange->has_ca = target->ca != NULL;
 	/* Some builds of libcurl lack these three options. */
 	if (target->ca != NULL)
 		(void)DP_CURL_SET(handle, CAPATH, NULL);
@@ -290,6 +291,8 @@ enum qr_error dp_exchange_end(struct dp_exchange *exchange, CURLcode code)
 					   &result->verify_result);
 		(void)dp_curl.easy_getinfo(handle, CURLINFO_RETRY_AFTER, &retry_after_s);
 	}
+	if (code == CURLE_SSL_CACERT_BADFILE && !exchange->has_ca)
+		code = CURLE_PEER_FAILED_VERIFICATION; /* the system has no authorities */
 	result->code = code;
 	result->was_sent = sent_bytes != 0;
 	result->is_untrusted =

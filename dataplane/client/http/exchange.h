@@ -21,6 +21,7 @@ struct dp_exchange {
 	struct curl_slist *connect_to;
 	FILE *authorities; /* in memory, for a libcurl that takes them only from a file; or NULL */
 	bool is_short;	   /* of memory for a header */
+	bool has_ca;	   /* the target names its authorities */
 };
 
 /** Before dp_exchange_begin: add the header that these two texts form, unless `value` is NULL. */
