@@ -484,8 +484,7 @@ static bool check_form(struct exchange *exchange, const char *version)
 					&clean);
 	if (query_bytes > QUERY_MAX) {
 		ctl_http_problem(answer, 414, "query-too-long", "send fewer or shorter parameters",
-				 "the query has %zu bytes; the limit is %zu", query_bytes,
-				 QUERY_MAX);
+				 "the query has more than %zu bytes", QUERY_MAX);
 	} else if (header_bytes > HEADERS_MAX) {
 		ctl_http_problem(answer, 431, "headers-too-large",
 				 "send fewer or shorter headers; a browser may have cookies to "
