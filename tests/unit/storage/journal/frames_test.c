@@ -292,8 +292,9 @@ static void every_block_reaches_its_segment_or_a_sound_frame(void **state)
 			if (log->last.index != 0 && happens(10)) {
 				settle(log, happens(95));
 			} else {
-				append(log, most_bytes == 800 && happens(3) ? 10 : 1,
-				       1 + (uint32_t)qr_prng_below(&rig.prng, most_bytes));
+				uint32_t size = 1 + (uint32_t)qr_prng_below(&rig.prng, most_bytes);
+
+				append(log, most_bytes == 800 && happens(3) ? 10 : 1, size);
 			}
 			run_disk();
 			if (qr_prng_below(&rig.prng, 1000) == 0)
