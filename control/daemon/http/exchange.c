@@ -21,13 +21,12 @@
 #include "control/daemon/http/peer.h"
 #include "control/daemon/http/query.h"
 #include "control/daemon/http/relay.h"
+#include "control/daemon/http/request.h"
 #include "control/daemon/http/text.h"
 #include "control/shared/base/clock.h"
 #include "control/shared/base/heap.h"
 #include "control/shared/base/json.h"
-#include "control/shared/tls/client_ca.h"
 
-#include "consensus/base/assert.h"
 #include "dataplane/client/internal/kafka_batch.h"
 
 #include <stdio.h>
@@ -40,309 +39,6 @@
 #define LARGE_MAX ((size_t)128 << 20)	/* of all large bodies together */
 #define AUDITED_MAX 1024u		/* a refused body up to this size is parsed for the audit */
 #define GROWTH 4u /* of the buffer for a decompressed body, from one try to the next */
-#define RETRY_AFTER_S 1
-
-struct exchange {
-	struct ctl_http_port *port;
-	struct ctl_http_server *server;
-	struct MHD_Connection *connection;
-	struct ctl_http_link *link;
-	int descriptor;
-	bool begun;   /* its headers were looked at */
-	bool refused; /* `answer` says why */
-	bool unclear; /* where the next request would begin: the connection ends with the answer */
-	bool options; /* the method OPTIONS */
-	bool is_unknown; /* a method that no route has */
-	bool head;
-	bool handled;	  /* its handler ran */
-	bool is_paced;	  /* it has waited for its caller's quota, if that was necessary */
-	bool is_finished; /* the guard has seen its answer */
-	char *authority;  /* of the target "http://AUTHORITY/PATH"; NULL: it is a path alone */
-	char *path;
-	char *target; /* the path with its query */
-	const char *method;
-	bool is_old;		    /* HTTP/1.0 */
-	bool is_relay;		    /* its route is one */
-	bool is_streamed;	    /* it was served or refused before the body had come */
-	bool must_drain;	    /* the answer leaves, and the body may still be on its way */
-	struct ctl_http_flow *flow; /* that takes such a body; or NULL */
-	struct ctl_http_match match;
-	struct ctl_http_request request;
-	struct ctl_http_answer answer;
-	char *body;
-	size_t body_bytes;
-	size_t large_bytes;  /* its part of the server's */
-	size_t parsed_bytes; /* its part of budget_of */
-	size_t read_bytes;   /* its part of the server's `reads` */
-	size_t page_bytes;   /* its part of the server's `pages` */
-};
-
-/* ---- what handlers may ask ---- */
-
-const char *ctl_http_header(const struct ctl_http_request *request, const char *name)
-{
-	const struct exchange *exchange = request->connection;
-
-	return MHD_lookup_connection_value(exchange->connection, MHD_HEADER_KIND, name);
-}
-
-json_t *ctl_http_client_certificate(const struct ctl_http_request *request)
-{
-	const struct exchange *exchange = request->connection;
-	const union MHD_ConnectionInfo *info =
-		MHD_get_connection_info(exchange->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
-	char *chain = request->peer.tls ? ctl_client_ca_chain(info->tls_session) : NULL;
-	json_t *verdict = chain != NULL ? ctl_client_ca_judge(chain) : NULL;
-
-	free(chain);
-	return verdict;
-}
-
-const char *ctl_http_query(const struct ctl_http_request *request, const char *name)
-{
-	const struct exchange *exchange = request->connection;
-	const char *value = NULL;
-
-	if (MHD_lookup_connection_value_n(exchange->connection, MHD_GET_ARGUMENT_KIND, name,
-					  strlen(name), &value, NULL) != MHD_YES)
-		return NULL;
-	return value == NULL ? "" : value;
-}
-
-struct census {
-	const char *name;
-	unsigned count;
-	unsigned place;
-	const char *value; /* at that place */
-};
-
-static enum MHD_Result count_name(void *context, enum MHD_ValueKind kind, const char *name,
-				  const char *value)
-{
-	struct census *census = context;
-
-	(void)kind;
-	if (strcmp(name, census->name) == 0 && census->count++ == census->place)
-		census->value = value != NULL ? value : "";
-	return MHD_YES;
-}
-
-static struct census take_census(const struct ctl_http_request *request, const char *name,
-				 unsigned place)
-{
-	const struct exchange *exchange = request->connection;
-	struct census census = {.name = name, .place = place};
-
-	(void)MHD_get_connection_values(exchange->connection, MHD_GET_ARGUMENT_KIND, count_name,
-					&census);
-	return census;
-}
-
-const char *ctl_http_query_at(const struct ctl_http_request *request, const char *name,
-			      unsigned place)
-{
-	return take_census(request, name, place).value;
-}
-
-unsigned ctl_http_query_count(const struct ctl_http_request *request, const char *name)
-{
-	return take_census(request, name, 0).count;
-}
-
-bool ctl_http_admit_anonymous(const struct ctl_http_call *call)
-{
-	const struct exchange *exchange = call->request->connection;
-
-	return ctl_http_authorize_anonymous(&exchange->server->options, call->request,
-					    call->answer);
-}
-
-bool ctl_http_trusts_anonymous(const struct ctl_http_call *call)
-{
-	const struct exchange *exchange = call->request->connection;
-
-	return ctl_http_is_trusted(&exchange->server->options, call->request);
-}
-
-bool ctl_http_flag(const struct ctl_http_request *request, const char *name)
-{
-	return ctl_http_query_is_yes(ctl_http_query(request, name));
-}
-
-bool ctl_http_is_ending(const struct ctl_http_request *request)
-{
-	const struct exchange *exchange = request->connection;
-
-	return atomic_load_explicit(&exchange->server->ending, memory_order_relaxed) ||
-	       ctl_http_link_is_gone(exchange->link);
-}
-
-static void refuse_busy(struct exchange *exchange, const char *what)
-{
-	if (atomic_load_explicit(&exchange->server->ending, memory_order_relaxed)) {
-		ctl_http_problem(&exchange->answer, 503, "ending",
-				 "ask the daemon of another node, or this one once it is back",
-				 "This daemon is being stopped");
-		return;
-	}
-	ctl_http_problem(&exchange->answer, 429, "too-many-requests", "try again in a moment",
-			 "the daemon has reached its limit of concurrent %s", what);
-	exchange->answer.retry_after_s = RETRY_AFTER_S;
-}
-
-bool ctl_http_is_abandoned(const struct ctl_http_request *request)
-{
-	const struct exchange *exchange = request->connection;
-
-	return ctl_http_link_is_abandoned(exchange->link);
-}
-
-bool ctl_http_may_change(const struct ctl_http_call *call)
-{
-	if (!ctl_http_is_abandoned(call->request))
-		return true;
-	return ctl_http_problem(
-		call->answer, 503, "abandoned",
-		"repeat the request, and keep the connection open until the answer",
-		"the client closed its end of the connection while the request waited");
-}
-
-static struct ctl_http_budget *budget_of(const struct exchange *exchange)
-{
-	return ctl_http_intake_of(exchange->request.route) == CTL_INTAKE_RECORDS
-		       ? &exchange->server->records
-		       : &exchange->server->trees;
-}
-
-bool ctl_http_reserve(const struct ctl_http_call *call, size_t size_bytes)
-{
-	struct exchange *exchange = call->request->connection;
-
-	QR_ASSERT(exchange->parsed_bytes == 0);
-	if (!ctl_http_budget_take(budget_of(exchange), size_bytes)) {
-		refuse_busy(exchange, "large bodies");
-		return false;
-	}
-	exchange->parsed_bytes = size_bytes;
-	return true;
-}
-
-struct ctl_http_budget *ctl_http_read_budget(const struct ctl_http_call *call)
-{
-	const struct exchange *exchange = call->request->connection;
-
-	return &exchange->server->reads;
-}
-
-void ctl_http_return_when_sent(const struct ctl_http_call *call, size_t size_bytes)
-{
-	struct exchange *exchange = call->request->connection;
-
-	exchange->read_bytes = size_bytes;
-}
-
-bool ctl_http_reserve_page(const struct ctl_http_call *call, size_t size_bytes)
-{
-	struct exchange *exchange = call->request->connection;
-
-	QR_ASSERT(exchange->page_bytes == 0);
-	if (!ctl_http_budget_take(&exchange->server->pages, size_bytes)) {
-		refuse_busy(exchange, "unsent pages");
-		return false;
-	}
-	exchange->page_bytes = size_bytes;
-	return true;
-}
-
-static void release(struct exchange *exchange)
-{
-	ctl_http_budget_return(budget_of(exchange), exchange->parsed_bytes);
-	exchange->parsed_bytes = 0;
-}
-
-static bool turn(struct exchange *exchange, enum ctl_http_load load)
-{
-	if (ctl_http_link_turn(&exchange->port->links, exchange->link, load) == QR_OK)
-		return true;
-	refuse_busy(exchange, load == CTL_LOAD_CALL ? "calls" : "streams");
-	return false;
-}
-
-bool ctl_http_begin_wait(const struct ctl_http_call *call)
-{
-	return turn(call->request->connection, CTL_LOAD_STREAM);
-}
-
-bool ctl_http_pause(const struct ctl_http_call *call, uint64_t account, bool (*nap)(void *context),
-		    void *context)
-{
-	struct exchange *exchange = call->request->connection;
-	bool is_over = false;
-
-	if (ctl_http_link_pause(&exchange->port->links, exchange->link, account) == QR_OK) {
-		while (!is_over && !ctl_http_is_ending(call->request))
-			is_over = !nap(context);
-		ctl_http_link_resume(&exchange->port->links, exchange->link);
-	}
-	if (!is_over)
-		refuse_busy(exchange, "requests that wait for this quota");
-	return is_over;
-}
-
-bool ctl_http_begin_call(const struct ctl_http_call *call, const char *service)
-{
-	struct exchange *exchange = call->request->connection;
-
-	if (exchange->request.body == NULL || exchange->request.is_form)
-		release(exchange); /* only a few known members are left of XML or a form */
-	if (!turn(exchange, CTL_LOAD_CALL))
-		return false;
-	if (ctl_http_link_share(&exchange->port->links, exchange->link, service) == QR_OK)
-		return true;
-	refuse_busy(exchange, "calls to this service");
-	return false;
-}
-
-/* Bytes that will come; UINT64_MAX: as many as the client likes. */
-static uint64_t body_length(const struct exchange *exchange)
-{
-	const char *length = ctl_http_header(&exchange->request, "Content-Length");
-
-	if (ctl_http_header(&exchange->request, "Transfer-Encoding") != NULL)
-		return UINT64_MAX;
-	return length == NULL ? 0 : strtoull(length, NULL, 10);
-}
-
-static enum MHD_Result take_field(void *context, enum MHD_ValueKind kind, const char *name,
-				  const char *value)
-{
-	struct ctl_http_relayed *relayed = context;
-
-	(void)kind;
-	if (relayed->field_count < CTL_HTTP_FIELDS_MAX) {
-		relayed->fields[relayed->field_count++] =
-			(struct ctl_http_field){name, value != NULL ? value : ""};
-	}
-	return MHD_YES;
-}
-
-bool ctl_http_relayed(const struct ctl_http_call *call, struct ctl_http_relayed *ret_relayed)
-{
-	const struct exchange *exchange = call->request->connection;
-
-	*ret_relayed = (struct ctl_http_relayed){.method = exchange->method,
-						 .target = exchange->target,
-						 .prefix_bytes = exchange->match.prefix_bytes,
-						 .length = body_length(exchange),
-						 .is_streamed = exchange->is_streamed,
-						 .is_old = exchange->is_old,
-						 .descriptor = exchange->descriptor};
-	if (MHD_get_connection_values(exchange->connection, MHD_HEADER_KIND, take_field,
-				      ret_relayed) <= CTL_HTTP_FIELDS_MAX)
-		return true;
-	return ctl_http_problem(call->answer, 431, "headers-too-large", "send fewer headers",
-				"a call may have %d headers", CTL_HTTP_FIELDS_MAX);
-}
 
 /* ---- the request's line and headers ---- */
 
@@ -703,7 +399,7 @@ static bool decompress(struct exchange *exchange)
 		return true;
 	drop_body(exchange);
 	if (error == QR_BUSY || error == QR_NO_MEMORY) {
-		refuse_busy(exchange, "uploads");
+		ctl_http_refuse_busy(exchange, "uploads");
 	} else {
 		ctl_http_intake_refuse_compressed(request, error, &exchange->answer);
 	}
@@ -740,7 +436,7 @@ static bool admit(struct exchange *exchange)
 
 	ctl_http_caller_fini(&exchange->request.caller);
 	if (!ctl_http_budget_take(&exchange->server->trees, token_bytes)) {
-		refuse_busy(exchange, "large tokens");
+		ctl_http_refuse_busy(exchange, "large tokens");
 		return false;
 	}
 	is_admitted = guard == NULL || guard->admit(&call, &exchange->request.caller);
@@ -796,15 +492,18 @@ static void serve(struct exchange *exchange)
 	enum ctl_http_load load = exchange->is_relay ? CTL_LOAD_CALL : CTL_LOAD_REQUEST;
 
 	if (ctl_http_link_begin(&exchange->port->links, exchange->link, load) != QR_OK) {
-		refuse_busy(exchange, exchange->is_relay ? "calls" : "requests");
+		ctl_http_refuse_busy(exchange, exchange->is_relay ? "calls" : "requests");
 	} else if (exchange->options && !exchange->refused) {
 		exchange->answer.status = MHD_HTTP_NO_CONTENT;
 	} else if (!exchange->refused) {
 		handle(exchange);
 	}
 	if (exchange->answer.more != NULL && exchange->answer.text_bytes == 0 &&
-	    !exchange->is_relay)
-		(void)turn(exchange, CTL_LOAD_STREAM);
+	    !exchange->is_relay) {
+		const struct ctl_http_call call = call_of(exchange);
+
+		(void)ctl_http_begin_wait(&call);
+	}
 	if (exchange->answer.duplex != NULL) {
 		const struct ctl_http_line line = line_of(exchange);
 
@@ -870,7 +569,7 @@ static enum MHD_Result look_at_headers(struct exchange *exchange, const char *ve
 {
 	struct ctl_http_request *request = &exchange->request;
 	struct ctl_http_answer *refusal = &exchange->answer;
-	uint64_t length = body_length(exchange);
+	uint64_t length = ctl_http_body_length(exchange);
 	enum qr_error error = find_route(exchange);
 
 	exchange->is_old = strcmp(version, "HTTP/1.0") == 0;
@@ -920,7 +619,7 @@ static enum MHD_Result take_body(struct exchange *exchange, const char *body, si
 	if (exchange->body_bytes > max_bytes) {
 		ctl_http_intake_refuse_size(exchange->request.route, &exchange->answer);
 	} else if (!reserve_body(exchange, exchange->body_bytes)) {
-		refuse_busy(exchange, "uploads");
+		ctl_http_refuse_busy(exchange, "uploads");
 	}
 	if (exchange->answer.status != 0) {
 		exchange->refused = true;
@@ -987,7 +686,7 @@ void ctl_http_exchange_end(void *context, struct MHD_Connection *connection,
 	}
 	ctl_http_answer_fini(&exchange->answer);
 	json_decref(exchange->request.body);
-	release(exchange);
+	ctl_http_release_parsed(exchange);
 	ctl_http_budget_return(&exchange->server->reads, exchange->read_bytes);
 	ctl_http_budget_return(&exchange->server->pages, exchange->page_bytes);
 	ctl_http_caller_fini(&exchange->request.caller);

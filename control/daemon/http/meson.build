@@ -15,6 +15,7 @@ ctl_http_sources = files(
   'peer.c',
   'problem.c',
   'query.c',
+  'request.c',
   'route.c',
   'server.c',
   'sorter.c',
