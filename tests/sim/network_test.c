@@ -94,14 +94,14 @@ static void loss_and_duplicates_only_slow_it_down(void **state)
 }
 
 /* The clients have receipts for these chunks, so only a query can reveal that they are gone. */
-static void chunks_that_the_leader_has_dropped_cost_one_timeout(void **state)
+static void drop_held_chunks(bool must_query_wait)
 {
 	struct story *story = story_create(30, 3);
 	struct sim_world *world = &story->world;
+	struct dp_group *group;
 	struct dp_parts *parts;
 	uint32_t cut;
 
-	(void)state;
 	story->plan.election_timeout_ns = 2 * STORY_SECOND;
 	story->plan.retransmit_min_ns = 200 * STORY_MS;
 	story->plan.record_bytes = 40;
@@ -112,6 +112,7 @@ static void chunks_that_the_leader_has_dropped_cost_one_timeout(void **state)
 	story->plan.window_blocks = 32;
 	story_begin(story);
 	parts = &world->nodes[story_leader(story)].core->clients.parts;
+	group = sim_node_group(&world->nodes[story_leader(story)], 1);
 	cut = story_fault(
 		story,
 		(struct sim_fault){.kind = SIM_FAULT_SPLIT, .amount = 1u << story_leader(story)},
@@ -121,9 +122,26 @@ static void chunks_that_the_leader_has_dropped_cost_one_timeout(void **state)
 	story_run(story, 5 * STORY_MS);
 	dp_parts_forget(parts, 1);
 	story_heal(story, cut);
-	STORY_AWAIT_IN(story, STORY_MS, 3 * STORY_SECOND / 2, sim_client_is_idle(world, 1));
+	for (unsigned ms = 0; ms < 1500 && !sim_client_is_idle(world, 1); ms++) {
+		group->leader.held_until_ns = must_query_wait && parts->count == 0 ? UINT64_MAX : 0;
+		story_run(story, STORY_MS);
+	}
+	assert_true(sim_client_is_idle(world, 1));
+	group->leader.held_until_ns = 0;
 	world->quiet = false;
 	story_end(story);
+}
+
+static void chunks_that_the_leader_has_dropped_cost_one_timeout(void **state)
+{
+	(void)state;
+	drop_held_chunks(false);
+}
+
+static void dropped_chunks_cost_one_timeout_if_the_query_waits_for_room(void **state)
+{
+	(void)state;
+	drop_held_chunks(true);
 }
 
 static void garbage_is_dropped_and_counted(void **state)
@@ -523,6 +541,7 @@ int main(void)
 		cmocka_unit_test(a_follower_far_behind_is_filled_from_the_segments),
 		cmocka_unit_test(loss_and_duplicates_only_slow_it_down),
 		cmocka_unit_test(chunks_that_the_leader_has_dropped_cost_one_timeout),
+		cmocka_unit_test(dropped_chunks_cost_one_timeout_if_the_query_waits_for_room),
 		cmocka_unit_test(garbage_is_dropped_and_counted),
 		cmocka_unit_test(flipped_bits_are_caught_by_the_checksum),
 		cmocka_unit_test(another_clusters_datagrams_change_nothing),

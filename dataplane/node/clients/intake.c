@@ -166,13 +166,36 @@ static struct dp_part *part_after(const struct dp_core *core, const struct dp_gr
 			     chunk->sequence + chunk->count);
 }
 
+/**
+ * A query has delivered a chunk that the pool had dropped, so the later chunks may be gone too. Ask
+ * for them now: the client has their receipts, and would otherwise resend one for each timeout.
+ */
+static void ask_for_successors(struct dp_core *core, const struct dp_group *group,
+			       const struct wire_chunk *query, struct dp_address from)
+{
+	uint32_t row = dp_sessions_find_owned(group->sessions, query->session, query->owner);
+	struct wire_chunk next = *query;
+
+	if (row == DP_SESSION_NONE)
+		return; /* the chunk has ended its session */
+	next.sequence = dp_sessions_expected(group->sessions, row);
+	if (dp_parts_find(&core->clients.parts, group->config.group, next.session, next.sequence) ==
+	    NULL)
+		(void)refuse(core, group, &next, QR_GAP, from);
+}
+
 /** Append the session's next part, which may be NULL, and all complete parts that follow it. */
 static void drain(struct dp_core *core, struct dp_group *group, struct dp_part *part)
 {
 	while (part != NULL && dp_part_is_whole(part)) {
 		const struct wire_chunk chunk = part->chunk;
+		const struct dp_address from = part->from;
 
-		part = append_part(core, group, part) ? part_after(core, group, &chunk) : NULL;
+		if (!append_part(core, group, part))
+			return;
+		if (chunk.is_query)
+			ask_for_successors(core, group, &chunk, from);
+		part = part_after(core, group, &chunk);
 	}
 }
 
@@ -188,6 +211,7 @@ static enum qr_error hold(struct dp_core *core, struct dp_group *group,
 	if (part == NULL)
 		return QR_BUSY;
 	part->chunk.is_numbered = piece->is_numbered;
+	part->chunk.is_query |= piece->is_query;
 	part->from = from;
 	part->heard_ns = parts->used_ns = core->now_ns;
 	if (!dp_part_add(part, piece))
@@ -260,24 +284,6 @@ static enum qr_error answer_query(struct dp_core *core, const struct dp_group *g
 	part->heard_ns = core->now_ns;
 	say_held(core, group, &part->chunk, from);
 	return QR_OK;
-}
-
-/**
- * A query has delivered a chunk that the pool had dropped, so the later chunks may be gone too. Ask
- * for them now: the client has their receipts, and would otherwise resend one for each timeout.
- */
-static void ask_for_successors(struct dp_core *core, const struct dp_group *group,
-			       const struct wire_chunk *query, struct dp_address from)
-{
-	uint32_t row = dp_sessions_find_owned(group->sessions, query->session, query->owner);
-	struct wire_chunk next = *query;
-
-	if (row == DP_SESSION_NONE)
-		return; /* the chunk has ended its session */
-	next.sequence = dp_sessions_expected(group->sessions, row);
-	if (dp_parts_find(&core->clients.parts, group->config.group, next.session, next.sequence) ==
-	    NULL)
-		(void)refuse(core, group, &next, QR_GAP, from);
 }
 
 /** Append or hold a piece of the session's next chunk. Errors: refusals, and those of hold. */
