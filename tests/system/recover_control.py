@@ -9,6 +9,7 @@ import pathlib
 import shutil
 import signal
 import subprocess
+import time
 
 import tap  # first: it makes scripts/ importable
 import archiving
@@ -166,6 +167,30 @@ def test_late_starts():
       halt(nodes, daemons, 3)
 
 
+def test_moved_section():
+  """The new control log learns where a log of the file has moved, so a restore that has no list of logs serves it"""
+  with archiving.running(logs=("demo:replicas=3,partitions=2",)) as (nodes, daemons, archive):
+    site = callers.Site(nodes, daemons)
+    nodes.quorate("member", "add", "demo/1", "1", "2", "--kept-up", "0.1")
+    nodes.quorate("append", "demo", "--partition", "1", input=b"moved\n")
+    halt(nodes, daemons, 1, 2, 3)
+    for node in nodes.nodes:
+      recover(nodes, node, "--control-log", "--yes")
+    start(site, 1, 2, 3)
+    archive.enable()
+    archive.wait_restorable()
+    check(b'"log.seed"' in nodes.quorate("read", "_control").stdout, "the control log lacks the moved log")
+    nodes.quorate("log", "create", "recent")  # For three seconds, the archive's list of logs does not count.
+    created_s = archive.wait_restorable(time.time())
+    halt(nodes, daemons, 1, 2, 3)
+    for node in nodes.nodes:
+      shutil.rmtree(nodes.data(node))
+      recover(nodes, node, "--archive", archive.url, "--archive-key", archive.key_file, "--at", f"@{created_s}", "--yes")
+    start(site, 1, 2, 3)
+    nodes.wait_healthy()
+    equal(read(nodes, "demo"), ["moved"], "the records")
+
+
 def role_record(name):
   grants = [{"resource": "logs", "pattern": "orders*", "verbs": ["append"]}]
   return json.dumps({"v": 8, "type": "role.create", "id": name, "by": "", "at_ms": 1, "args": {"name": name, "grants": grants}}).encode() + b"\n"
@@ -229,4 +254,4 @@ def test_other_voters(site):
 
 
 if __name__ == "__main__":
-  tap.run([test_backup, test_no_backup, test_late_starts, test_unproven_tail, test_other_voters], production)
+  tap.run([test_backup, test_no_backup, test_late_starts, test_moved_section, test_unproven_tail, test_other_voters], production)

@@ -287,8 +287,25 @@ static int by_name(const void *left, const void *right)
 	return order != 0 ? order : (a->group > b->group) - (a->group < b->group);
 }
 
-/* A log of the file counts only if a command has changed its settings. */
-static bool is_unknown(const struct ctl_state *state, const struct dp_log_view *listed)
+/* True for a log of the file if any partition has a host that its section does not name. */
+static bool has_moved(const struct ctl_node_layout *node, const char *name)
+{
+	const struct dp_log_config *section = dp_config_log(node->config, name);
+
+	for (uint32_t p = 0; section != NULL && p < section->partitions; p++) {
+		const struct dp_log_view *listed =
+			ctl_listing_find(node->listing, section->first_group + p);
+
+		if (listed != NULL &&
+		    (listed->log.hosts & ~(section->replicas | section->standby)) != 0)
+			return true;
+	}
+	return false;
+}
+
+/* A log of the file counts only if a command has moved it, or changed its settings. */
+static bool is_unknown(const struct ctl_state *state, const struct dp_log_view *listed,
+		       bool is_moved)
 {
 	qr_group group = listed->log.group;
 	const struct qr_log_settings unset = qr_settings_unset(listed->log.settings, group);
@@ -296,7 +313,7 @@ static bool is_unknown(const struct ctl_state *state, const struct dp_log_view *
 	if (listed->state == DP_LOG_CLOSING ||
 	    ctl_state_find_group(state, group, &(uint32_t){0}) != NULL)
 		return false;
-	return group < CTL_STATE_GROUP_FIRST ? differ(&listed->log.settings, &unset)
+	return group < CTL_STATE_GROUP_FIRST ? is_moved || differ(&listed->log.settings, &unset)
 					     : !ctl_state_is_deleted(state, group);
 }
 
@@ -308,10 +325,15 @@ static void find_unknown(struct search *search)
 	size_t most = json_array_size(search->found->records) +
 		      qr_later(BATCH_MIN, listing->count / BATCHES_MAX + 1);
 	uint32_t count = 0;
+	bool is_moved = false;
 
 	for (uint32_t i = 0; i < listing->count; i++) {
-		if (is_unknown(search->state, &listing->logs[i]))
-			rows[count++] = &listing->logs[i].log;
+		const struct store_roster_log *row = &listing->logs[i].log;
+
+		if (row->group < CTL_STATE_GROUP_FIRST && row->partition == 0)
+			is_moved = has_moved(search->node, row->name);
+		if (is_unknown(search->state, &listing->logs[i], is_moved))
+			rows[count++] = row;
 	}
 	qsort(rows, count, sizeof(const struct store_roster_log *), by_name);
 	for (uint32_t first = 0, end = 1;

@@ -7,6 +7,8 @@
 
 #include "control/daemon/reconciler/diff.h"
 
+#include "dataplane/config/config.h"
+
 /** The node's side of the comparison. */
 struct ctl_node_layout {
 	const struct ctl_listing *listing;
@@ -17,6 +19,7 @@ struct ctl_node_layout {
 	bool is_newest;	   /* no peer has a layout of a higher version */
 	uint64_t layout;   /* the version of the node's layout */
 	uint64_t compared; /* as in struct ctl_read_back */
+	const struct dp_config *config;
 };
 
 struct ctl_missing {

@@ -74,6 +74,7 @@ static struct ctl_missing find(struct ctl_read_back *read_back, const struct ctl
 
 	node.version = ctl_ledger_version(daemon->ledger);
 	node.cluster = picture->cluster;
+	node.config = daemon->config;
 	node.is_newest = newest <= node.layout;
 	node.compared = read_back->compared;
 	state = ctl_ledger_lock(daemon->ledger);

@@ -45,6 +45,7 @@ static struct world {
 	struct truth truths[NAMES];
 	qr_group next_group;
 	struct ctl_cluster cluster;
+	struct dp_config config;
 	bool may_upgrade; /* as of the latest read-back */
 } world;
 
@@ -128,7 +129,8 @@ static struct ctl_missing find(const struct node *node)
 					       world.version,
 					       !node->is_behind,
 					       node->layout,
-					       node->compared};
+					       node->compared,
+					       &world.config};
 	struct ctl_missing missing = ctl_missing_find(world.state, &layout);
 
 	free(listing.logs);
@@ -452,6 +454,27 @@ static void only_a_changed_log_of_the_file_is_read_back(void **context)
 	(void)context;
 }
 
+static void a_moved_log_of_the_file_is_read_back_whole(void **context)
+{
+	const struct ctl_state_log *log;
+
+	(void)context;
+	world.config.log_count = 2;
+	world.config.logs[0] = (struct dp_log_config){
+		.name = "moved", .first_group = 1, .partitions = 2, .replicas = 2};
+	world.config.logs[1] = (struct dp_log_config){
+		.name = "standby", .first_group = 3, .partitions = 1, .replicas = 2, .standby = 4};
+	(void)add_row(1, "moved");
+	add_row(2, "moved")->partition = 1;
+	world.nodes[0].logs[1].hosts = 6;
+	add_row(3, "standby")->hosts = 6;
+	assert_int_equal(read_back(world.nodes), 1);
+	assert_null(ctl_state_find_log(world.state, "standby"));
+	log = ctl_state_find_log(world.state, "moved");
+	assert_int_equal(log->partition_count, 2);
+	assert_int_equal(log->partitions[1].hosts, 6);
+}
+
 static void many_logs_take_few_searches(void **context)
 {
 	enum { LOGS = 16384 };
@@ -545,6 +568,7 @@ int main(void)
 		TEST(before_revisions_only_a_later_command_keeps_less),
 		TEST(a_node_without_a_version_keeps_less_only_with_proof),
 		TEST(only_a_changed_log_of_the_file_is_read_back),
+		TEST(a_moved_log_of_the_file_is_read_back_whole),
 		TEST(many_logs_take_few_searches),
 		TEST(a_late_deletion_spares_a_namesake),
 		TEST(one_closed_partition_deletes_no_log),
