@@ -181,6 +181,7 @@ static void claims_give_the_roles_that_are_mapped(void **state)
 		{"{'claim': 'a.b.'}", "{'a.b': 'ops', 'a': {'b': 'qa'}}", "[]"},
 		{"{'mappings': null}", "{'roles': ['ops']}", "[]"},
 		{"{}", "{'roles': 'ops-former de devops'}", "[]"},
+		{"{'claim': 'scope'}", "{'scope': 'ops-former de devops'}", "[]"},
 	};
 
 	(void)state;
