@@ -137,6 +137,16 @@ bool qr_configuration_can_commit(const struct qr_configuration *configuration, q
 	return agrees(configuration, &configuration->rules, false, nodes);
 }
 
+bool qr_configuration_meets_commits(const struct qr_configuration *configuration, qr_nodes nodes)
+{
+	const struct qr_rules *rules = &configuration->rules;
+	qr_nodes outgoing = configuration->voters_outgoing;
+
+	return !half_agrees(configuration->voters, rules->commit_quorum, false, ~nodes) &&
+	       (outgoing == 0 ||
+		!half_agrees(outgoing, rules->commit_quorum_outgoing, false, ~nodes));
+}
+
 bool qr_configuration_has_majority(const struct qr_configuration *configuration, qr_nodes nodes)
 {
 	return agrees(configuration, &(struct qr_rules){0}, false, nodes);

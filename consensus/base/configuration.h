@@ -103,6 +103,11 @@ struct qr_configuration qr_configuration_left(const struct qr_configuration *joi
 bool qr_configuration_has_quorum(const struct qr_configuration *configuration, qr_nodes nodes);
 /** Whether `nodes` are enough for an elected leader to commit. Two such sets may be disjoint. */
 bool qr_configuration_can_commit(const struct qr_configuration *configuration, qr_nodes nodes);
+/**
+ * Whether each commit quorum includes one of `nodes`. Each half of a joint configuration counts by
+ * itself, because it commits alone before or after that configuration.
+ */
+bool qr_configuration_meets_commits(const struct qr_configuration *configuration, qr_nodes nodes);
 /** Whether `nodes` hold a majority, whatever the commit quorum is. */
 bool qr_configuration_has_majority(const struct qr_configuration *configuration, qr_nodes nodes);
 

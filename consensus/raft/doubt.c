@@ -21,7 +21,9 @@
  * could accept a lost entry afterwards, and the old leader could commit that entry with this
  * replica's old acknowledgement. The replica raises the term itself if necessary.
  *
- * The lost entries may have changed the members, so the voters are those of the highest log.
+ * The lost entries may have changed the members, so the voters are those of the highest log. If
+ * that log ends in a joint configuration, either half may have committed them alone: the incoming
+ * one after it, or the outgoing one under a leader that never had it.
  *
  * Only damage leaves a bound of QR_INDEX_UNKNOWN. A sole voter with that bound would reuse
  * acknowledged offsets, so it waits for an operator.
@@ -145,7 +147,7 @@ static bool are_enough(const struct raft_group *group, qr_nodes answered)
 
 	if (qr_configuration_is_waiting(configuration))
 		return false;
-	return !qr_configuration_can_commit(configuration, ~intact) ||
+	return qr_configuration_meets_commits(configuration, intact) ||
 	       (other_voters(group) & ~answered & ~group->doubt.given_up) == 0;
 }
 

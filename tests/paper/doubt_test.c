@@ -7,6 +7,7 @@
 #include "tests/paper/harness/rig.h"
 
 #define LONG_NS (10ull * CLUSTER_ELECTION_NS)
+#define NODES_1_4_5 (qr_nodes_of(1) | qr_nodes_of(4) | qr_nodes_of(5))
 
 static struct rig rig;
 
@@ -183,6 +184,55 @@ static void the_lost_entries_may_have_changed_the_voters(void **state)
 	expect_recovery(cluster);
 }
 
+/* The highest log that answers ends in the joint configuration, which nodes 1 and 4 have left. */
+static void the_incoming_voters_may_have_committed_alone(void **state)
+{
+	(void)state;
+	for (unsigned engine = QR_ENGINE_RAFT; engine <= QR_ENGINE_PAXOS; engine++) {
+		struct cluster *cluster = begin(3, 3, engine, 0);
+
+		cluster_crash(cluster, 5, 0);
+		assert_true(cluster_change(cluster, 1, NODES_1_4_5, 0));
+		cluster_live_for(cluster, LONG_NS);
+		cluster_propose(cluster, 1, 8);
+		cluster_deliver(cluster);
+		assert_int_equal(cluster->decided_count, 5);
+		assert_true(qr_configuration_is_joint(&cluster_group(cluster, 2)->configuration));
+		cluster_crash(cluster, 4, 0);
+		restart_in_doubt(cluster, 1, 2, 5);
+		cluster_restart(cluster, 5);
+		expect_no_leader(cluster);
+		cluster_restart(cluster, 4);
+		expect_recovery(cluster);
+	}
+}
+
+/* The highest log that answers ends in a joint configuration that a later leader never had. */
+static void the_outgoing_voters_may_have_committed_alone(void **state)
+{
+	struct cluster *cluster = begin(3, 3, QR_ENGINE_RAFT, 0);
+
+	(void)state;
+	cluster_crash(cluster, 2, 0);
+	cluster_crash(cluster, 3, 0);
+	assert_true(cluster_change(cluster, 1, NODES_1_4_5, 0));
+	cluster_deliver(cluster);
+	cluster_crash(cluster, 1, 0);
+	cluster_isolate(cluster, 4);
+	cluster_isolate(cluster, 5);
+	cluster_restart(cluster, 2);
+	cluster_restart(cluster, 3);
+	cluster_live_for(cluster, LONG_NS);
+	assert_int_equal(cluster->decided_count, 3);
+	cluster_crash(cluster, 2, 0);
+	restart_in_doubt(cluster, 3, 2, 3);
+	cluster_restart(cluster, 1);
+	cluster_heal(cluster);
+	expect_no_leader(cluster);
+	cluster_restart(cluster, 2);
+	expect_recovery(cluster);
+}
+
 static void start_rig(void)
 {
 	rig_start(&rig, 3, 4, "");
@@ -256,6 +306,8 @@ int main(void)
 		cmocka_unit_test(a_log_in_doubt_rules_out_nothing),
 		cmocka_unit_test(a_voter_with_a_new_disk_ends_the_wait),
 		cmocka_unit_test(the_lost_entries_may_have_changed_the_voters),
+		cmocka_unit_test(the_incoming_voters_may_have_committed_alone),
+		cmocka_unit_test(the_outgoing_voters_may_have_committed_alone),
 		cmocka_unit_test(answers_count_only_from_a_later_term),
 		cmocka_unit_test(only_a_proposer_that_covers_the_doubt_gets_a_promise),
 		cmocka_unit_test(the_doubt_ends_only_when_the_entries_are_durable),
