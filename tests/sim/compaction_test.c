@@ -1,6 +1,5 @@
 /*
- * Stories of compaction where it meets a closed format gate, clock steps, transactions and full
- * disks.
+ * Stories of compaction where it meets tiny records, clock steps, transactions and full disks.
  */
 #include "dataplane/node/leader/leader.h"
 #include "tests/sim/bases.h"
@@ -26,9 +25,7 @@ static struct story *create(struct qr_log_settings settings)
 	return story;
 }
 
-/**
- * Records of 20 bytes fill their entries, and take 37 in a plain base. 
- */
+/** Records of 20 bytes fill their entries, and take 37 in a plain base. */
 static struct story *create_dense(struct qr_log_settings settings)
 {
 	struct story *story = create(settings);

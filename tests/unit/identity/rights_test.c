@@ -178,9 +178,13 @@ static void own_grants_change_one_by_one(void **state)
 static void trim_is_a_right_of_its_own(void **state)
 {
 	struct seal_ticket ticket = seal_ticket_for("user:ada", 1);
+	json_t *role = json_pack("{s:[{s:s, s:[s], s:s}]}", "grants", "resource", "logs", "verbs",
+				 "trim", "pattern", "a*");
 	json_t *session;
 
 	(void)state;
+	assert_int_equal(ctl_identity_record_version("role.create", role), 7);
+	json_decref(role);
 	ACCEPTED("role.create", "'name':'t','grants':[%s,%s]", LOGS("a*", "'trim'"),
 		 LOGS("kafka.groups", "'trim'"));
 	assert_int_equal(records_snapshot_version(&records), CTL_STATE_VERSION_PREVIOUS);

@@ -23,27 +23,39 @@
 static uint64_t first_seed = 1;
 static uint64_t seed_count = 120;
 
+static bool keeps_properties(uint64_t seed)
+{
+	uint32_t tick = 0;
+	bool has_failed;
+
+	world_begin(seed);
+	for (; tick < TICKS && world.failure[0] == '\0'; tick++)
+		world_tick();
+	if (world.failure[0] == '\0')
+		world_settle();
+	has_failed = world.failure[0] != '\0';
+	if (has_failed)
+		printf("# seed %" PRIu64 ", tick %u: %s\n", seed, tick, world.failure);
+	world_end();
+	return !has_failed;
+}
+
+/* In this seed, a round's proof finds a gap that its audit has not repaired. */
+static void no_mark_passes_a_gap(void **state)
+{
+	(void)state;
+	assert_true(keeps_properties(293));
+}
+
 static void seeds_keep_the_properties(void **state)
 {
 	unsigned failures = 0;
 
 	(void)state;
+	world_is_traced = seed_count == 1;
 	for (uint64_t seed = first_seed; seed < first_seed + seed_count && failures < FAILURES_MAX;
-	     seed += SEED_STEP) {
-		uint32_t tick = 0;
-
-		world_is_traced = seed_count == 1;
-		world_begin(seed);
-		for (; tick < TICKS && world.failure[0] == '\0'; tick++)
-			world_tick();
-		if (world.failure[0] == '\0')
-			world_settle();
-		if (world.failure[0] != '\0') {
-			printf("# seed %" PRIu64 ", tick %u: %s\n", seed, tick, world.failure);
-			failures++;
-		}
-		world_end();
-	}
+	     seed += SEED_STEP)
+		failures += !keeps_properties(seed);
 	printf("# %" PRIu64 " rounds, %" PRIu64 " offloads, %" PRIu64 " restores, %" PRIu64
 	       " retirements, %" PRIu64 " refusals, %" PRIu64 " swept, %" PRIu64 " links, %" PRIu64
 	       " losses, %" PRIu64 " rewrites\n",
@@ -232,6 +244,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(seeds_keep_the_properties),
+		cmocka_unit_test(no_mark_passes_a_gap),
 		cmocka_unit_test(volumes_replace_a_damaged_or_missing_bundle),
 		cmocka_unit_test(a_timeline_without_readable_points_pins_only_its_records),
 		cmocka_unit_test(a_long_stall_does_not_count_as_the_end_of_offloaded_records),
