@@ -252,7 +252,7 @@ bool sim_forget_tail(struct sim_world *world, qr_node node, qr_group group,
 
 	if (durable->block < sim_disk_settled(disk, group) + blocks_back ||
 	    !sim_media_has_segment(&disk->media, group, place.segment) ||
-	    sim_media_damage_count(&disk->media) != 0)
+	    sim_media_is_framed(&disk->media, place) || sim_media_damage_count(&disk->media) != 0)
 		return false;
 	memcpy(bytes, sim_media_at(&disk->media, place), sizeof(bytes));
 	if (sim_media_is_zero(bytes) || !sim_allow_loss(world, node, group, durable->index))

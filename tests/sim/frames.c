@@ -88,19 +88,47 @@ static enum qr_error write_frame(struct sim_world *world, struct sim_disk *disk,
 	return result;
 }
 
-static void punch(struct sim_world *world, struct sim_disk *disk, const struct store_op *op,
-		  uint32_t percent)
+static uint8_t entries[STORE_SPAN_BLOCKS][QR_BLOCK_BYTES];
+
+/** Unpack the frame of a block's span into `entries`. Returns false if it is not sound. */
+static bool unpack(const struct sim_world *world, const struct sim_segment *segment, uint32_t block,
+		   struct store_frame *ret_frame)
 {
-	static uint8_t entries[STORE_SPAN_BLOCKS][QR_BLOCK_BYTES];
-	struct sim_segment *segment = segment_of(disk, op);
-	const struct store_span span =
-		store_span_of(world->plan->geometry.stride_blocks, sim_disk_place(op, 0).block);
-	struct store_frame frame;
+	const struct store_span span = store_span_of(world->plan->geometry.stride_blocks, block);
 
 	memcpy(entries, segment->frames + span.first * QR_BLOCK_BYTES,
 	       (span.end - span.first) * QR_BLOCK_BYTES);
-	if (store_frame_decode(entries[0], &frame) != QR_OK || frame.blocks != op->blocks ||
-	    store_frame_unpack(&frame, (uint8_t *)entries) != QR_OK)
+	return store_frame_decode(entries[0], ret_frame) == QR_OK &&
+	       store_frame_unpack(ret_frame, (uint8_t *)entries) == QR_OK;
+}
+
+bool sim_frames_rescue(struct sim_world *world, struct sim_disk *disk, struct sim_place place)
+{
+	struct sim_segment *segment;
+	struct store_frame frame;
+	qr_block at;
+
+	if (!sim_place_is_log(&place))
+		return false;
+	segment = &disk->media.groups[place.group].segments[place.segment];
+	if (segment->frames == NULL || !unpack(world, segment, place.block, &frame))
+		return false;
+	at = sim_disk_block(disk, &place) - frame.block;
+	if (at >= frame.blocks ||
+	    memcmp(entries[at], sim_media_promised(&disk->media, place), QR_BLOCK_BYTES) != 0)
+		return false;
+	segment->packed[place.block].is_hole = segment->packed[place.block].has_space = true;
+	return true;
+}
+
+static void punch(struct sim_world *world, struct sim_disk *disk, const struct store_op *op,
+		  uint32_t percent)
+{
+	struct sim_segment *segment = segment_of(disk, op);
+	struct store_frame frame;
+
+	if (!unpack(world, segment, sim_disk_place(op, 0).block, &frame) ||
+	    frame.blocks != op->blocks)
 		sim_fail(world, 9, "entries of group %u are punched without a frame", op->group);
 	for (uint32_t b = 0; b < op->blocks; b++) {
 		struct sim_place place = sim_disk_place(op, b);

@@ -13,4 +13,10 @@ static inline bool sim_frames_handle(const struct store_op *op)
 enum qr_error sim_frames_carry_out(struct sim_world *world, qr_node node, const struct store_op *op,
 				   uint32_t percent);
 
+/**
+ * Turn a block that a journal has lost into a hole, if the journal had written its frame already.
+ * Returns false if no sound frame has the block.
+ */
+bool sim_frames_rescue(struct sim_world *world, struct sim_disk *disk, struct sim_place place);
+
 #endif

@@ -55,6 +55,13 @@ static struct sim_packed *packed_of(const struct sim_media *media, struct sim_pl
 	return packed != NULL ? &packed[place.block] : NULL;
 }
 
+bool sim_media_is_framed(const struct sim_media *media, struct sim_place place)
+{
+	const struct sim_packed *packed = packed_of(media, place);
+
+	return packed != NULL && packed->frame != 0;
+}
+
 bool sim_media_is_hole(const struct sim_media *media, struct sim_place place)
 {
 	const struct sim_packed *packed = packed_of(media, place);

@@ -136,6 +136,7 @@ void sim_media_lose(struct sim_media *media, struct sim_place place, const uint8
 bool sim_media_spread(struct sim_media *media, struct sim_place place);
 /** True if the block was packed and punched, so that the node reads zeros there (frames.c). */
 bool sim_media_is_hole(const struct sim_media *media, struct sim_place place);
+bool sim_media_is_framed(const struct sim_media *media, struct sim_place place);
 /** A replay writes the block. Returns false if that needs space. */
 bool sim_media_replay_to(const struct sim_media *media, struct sim_place place);
 void sim_media_drop_frames(struct sim_segment *segment);
