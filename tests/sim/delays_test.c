@@ -201,16 +201,20 @@ static void pauses_of_all_nodes_soon_cause_no_election(void **state)
 	finish(story);
 }
 
+/* Whether a peer measures the pause depends on the moment at which it begins. */
 static void one_long_pause_does_not_delay_a_failover(void **state)
 {
-	struct story *story = create(6, TIMEOUT_NS);
-
 	(void)state;
-	story_begin(story);
-	starve(story, qr_nodes_of(story_next(story, story_leader(story), 1)), STORY_SECOND, 1);
-	story_run(story, STORY_SECOND / 5);
-	expect_failover(story, 5 * TIMEOUT_NS);
-	finish(story);
+	for (uint64_t seed = 6; seed < 12; seed++) {
+		struct story *story = create(seed, TIMEOUT_NS);
+
+		story_begin(story);
+		starve(story, qr_nodes_of(story_next(story, story_leader(story), 1)), STORY_SECOND,
+		       1);
+		story_run(story, STORY_SECOND / 5);
+		expect_failover(story, 5 * TIMEOUT_NS);
+		finish(story);
+	}
 }
 
 static void a_leader_with_a_slow_disk_hands_over(void **state)

@@ -352,9 +352,13 @@ static void busy_logs_are_written_back_as_frames_and_punched_later(void **state)
 {
 	struct story *story = create_journaled(1, 1);
 	struct sim_journal_count *count = &story->world.count.journal;
+	const struct sim_media *media = &story->world.nodes[1].disk.media;
 
 	(void)state;
 	story_begin(story);
+	while (media->groups[1].segments[0].packed == NULL)
+		run_until_framed(story, 1);
+	assert_true(store_frames_may_cover(sim_node_group(&story->world.nodes[1], 1)->log, 0));
 	run_until_framed(story, 1000);
 	count->padded = 0;
 	run_until_framed(story, 4000);

@@ -31,10 +31,23 @@ static void a_leader_that_has_committed_nothing_proves_no_empty_log(void **state
 	ctl_cluster_destroy(cluster);
 }
 
+static void a_retention_that_compaction_has_suspended_counts_as_new(void **state)
+{
+	struct ctl_log_change change = {"orders", .before.retention_bytes = 10,
+					.before.compaction = QR_COMPACTION_ON};
+
+	(void)state;
+	change.after = change.before;
+	assert_false(ctl_loss_is_possible(&change));
+	change.after.compaction = QR_COMPACTION_WITH_RETENTION;
+	assert_true(ctl_loss_is_possible(&change));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_leader_that_has_committed_nothing_proves_no_empty_log),
+		cmocka_unit_test(a_retention_that_compaction_has_suspended_counts_as_new),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

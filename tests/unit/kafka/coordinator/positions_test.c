@@ -99,6 +99,16 @@ static void known_offsets_are_saved_lazily(void **state)
 	assert_int_not_equal(row()->group->save_ns, 0);
 }
 
+static void a_lower_offset_is_saved_at_once(void **state)
+{
+	(void)state;
+	commit(5, no_note);
+	assert_false(kafka_position_is_durable(row()));
+	flush();
+	change_coordinator();
+	assert_int_equal(row()->offset, 5);
+}
+
 static void only_a_wrong_provisional_offset_evicts(void **state)
 {
 	(void)state;
@@ -463,6 +473,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(known_offsets_are_saved_lazily),
+		TEST(a_lower_offset_is_saved_at_once),
 		TEST(only_a_wrong_provisional_offset_evicts),
 		TEST(a_provisional_offset_changes_only_if_starting_there_is_harmless),
 		TEST(the_second_join_follows_the_stored_offset),
