@@ -7,8 +7,6 @@
 
 #include "control/daemon/reconciler/diff.h"
 
-#include "dataplane/config/config.h"
-
 /** The node's side of the comparison. */
 struct ctl_node_layout {
 	const struct ctl_listing *listing;
