@@ -233,7 +233,12 @@ static void no_snapshot_replaces_commands_with_unpublished_outputs(void **state)
 	run->refuses_outputs = true;
 	story_run(run->story, STORY_SECOND);
 	assert_true(run->outputs > run->outputs_read);
-	dp_instance_request_snapshot(run->programs[1].instance);
+	for (uint32_t id = 1; id <= INSTANCES; id++) {
+		/* An open transaction would hold the listing back too. */
+		if (!run->programs[id].instance->outbox.is_transacting)
+			dp_instance_request_snapshot(run->programs[id].instance);
+		sim_client_wake(world, id, world->now_ns);
+	}
 	story_run(run->story, 15 * STORY_SECOND);
 	assert_true(world->oracle.logs[COMMANDS_GROUP + 1].record_count != 0);
 	for (uint32_t id = 1; id <= INSTANCES; id++)

@@ -276,6 +276,22 @@ static void the_right_to_trim_covers_no_log_of_the_gateways(void **state)
 	}
 }
 
+static void only_who_may_trim_makes_a_log_a_machines(void **state)
+{
+	struct seal_ticket ticket = seal_ticket_for("ann", 1);
+	uint8_t bytes[256];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+
+	(void)state;
+	memcpy(rig_group(door.rig, 0)->config.name, "orders", sizeof("orders"));
+	wire_put_cursor(&writer, GROUP,
+			&(struct wire_cursor){.op = WIRE_CURSOR_SET, .name = WIRE_MACHINE_CURSOR});
+	assert_true(seal_ticket_grant(&ticket, "*", SEAL_READ | SEAL_APPEND));
+	assert_false(passes(ticket, (struct qr_span){bytes, qr_writer_size(&writer)}));
+	assert_true(seal_ticket_grant(&ticket, "orders", SEAL_TRIM));
+	assert_true(passes(ticket, (struct qr_span){bytes, qr_writer_size(&writer)}));
+}
+
 static void only_a_holder_of_the_key_lists_overdue_transactions(void **state)
 {
 	struct seal_ticket ticket = seal_ticket_for("ann", 1);
@@ -808,6 +824,7 @@ int main(void)
 		cmocka_unit_test_setup(only_a_holder_of_the_key_writes_a_log_of_the_gateways,
 				       set_up),
 		cmocka_unit_test_setup(the_right_to_trim_covers_no_log_of_the_gateways, set_up),
+		cmocka_unit_test_setup(only_who_may_trim_makes_a_log_a_machines, set_up),
 		cmocka_unit_test_setup(only_a_holder_of_the_key_lists_overdue_transactions, set_up),
 		cmocka_unit_test_setup(a_request_without_the_right_is_denied_and_audited, set_up),
 		cmocka_unit_test_setup(one_command_loses_no_change_of_many_partitions_or_logs,
