@@ -496,9 +496,9 @@ static void replay(struct sim_world *world, qr_node node)
 			sim_fail(world, 11, "node %u's replay silently loses block %u of group %u",
 				 node, shadow->place.block, shadow->place.group);
 		}
-		if (!sim_frames_rescue(world, disk, shadow->place))
-			sim_media_write(&disk->media, shadow->place, shadow->bytes, UINT8_MAX,
-					true);
+		if (sim_frames_rescue(world, disk, shadow->place))
+			continue;
+		sim_media_write(&disk->media, shadow->place, shadow->bytes, UINT8_MAX, true);
 	}
 }
 

@@ -230,9 +230,9 @@ bool ctl_http_begin_call(const struct ctl_http_call *call, const char *service)
 {
 	struct exchange *exchange = call->request->connection;
 
+	/* Only a few known members are left of XML or a form. */
 	if (exchange->request.body == NULL || exchange->request.is_form)
-		ctl_http_release_parsed(
-			exchange); /* only a few known members are left of XML or a form */
+		ctl_http_release_parsed(exchange);
 	if (!turn(exchange, CTL_LOAD_CALL))
 		return false;
 	if (ctl_http_link_share(&exchange->port->links, exchange->link, service) == QR_OK)
