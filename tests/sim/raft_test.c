@@ -2,9 +2,9 @@
  * Random clusters of seven, of which one to five begin as voters and are changed all the time:
  * loss, duplicates, reordering, partitions, disks that wait, crashes that lose what was not
  * durable, disks that are lost, known or not, tails that tear or rot, both engines, commit quorums,
- * failed stores, transfers, reads and hints that a leader is gone, in proportions that each seed
- * chooses for itself (swarm testing). The harness judges every step; afterwards everything is
- * mended, and the cluster must agree within a bound.
+ * failed stores, outages, transfers, reads and hints that a leader is gone, in proportions that
+ * each seed chooses for itself (swarm testing). The harness judges every step; afterwards
+ * everything is mended, and the cluster must agree within a bound.
  *
  *     raft_test [FIRST [COUNT]]     seeds to run; a failure prints its seed
  */
@@ -24,7 +24,7 @@ static uint64_t seed_count = 2000 / SEED_STEP;
 /* How often things happen, in 1/1000 of the steps. */
 struct weather {
 	uint64_t deliver, drop, duplicate, tick, propose, flush, crash, restart, cut, heal, read;
-	uint64_t transfer, fail, forget, change;
+	uint64_t transfer, fail, forget, change, outage;
 	uint64_t tear, rot;  /* percent of the restarts */
 	unsigned losses_max; /* nodes that may lack acknowledged entries at one time */
 	bool changes_rules;
@@ -86,6 +86,7 @@ static void choose_weather(struct run *run)
 		qr_nodes_count(run->cluster->configuration.voters) == 5 && below(run, 4) != 0 ? 2
 											      : 1;
 	run->weather.changes_rules = below(run, 2) == 0;
+	run->weather.outage = below(run, 2) == 0 ? below(run, 5) : 0;
 	for (qr_node node = 1; node <= NODES; node++) {
 		run->cluster->nodes[node].disk_waits = run->weather.disks_wait;
 		run->cluster->nodes[node].keeps_commit = below(run, 2) == 0;
@@ -132,9 +133,8 @@ static void do_propose(struct run *run)
 		cluster_propose(run->cluster, node, ++run->value);
 }
 
-static void do_crash(struct run *run)
+static void do_crash(struct run *run, qr_node node)
 {
-	qr_node node = any_node(run);
 	const struct cluster_node *self = &run->cluster->nodes[node];
 
 	if (self->up)
@@ -173,7 +173,7 @@ static void damage_tail(struct run *run, qr_node node)
 	if (has_no_state(self) || self->disk_state.term == 0 || bound == 0)
 		return;
 	if (below(run, 100) < run->weather.rot && may_lose(run)) {
-		last -= below(run, 1 + (last < 8 ? last : 8));
+		last -= below(run, 1 + qr_earlier(last, below(run, 2) == 0 ? 8 : CLUSTER_LOG_MAX));
 		run->rotted |= qr_nodes_of(node);
 	} else if (below(run, 100) >= run->weather.tear) {
 		return;
@@ -181,9 +181,8 @@ static void damage_tail(struct run *run, qr_node node)
 	cluster_cut_tail(run->cluster, node, last, bound);
 }
 
-static void do_restart(struct run *run)
+static void do_restart(struct run *run, qr_node node)
 {
-	qr_node node = any_node(run);
 	struct cluster_node *self = &run->cluster->nodes[node];
 
 	if (self->up && self->raft.failed)
@@ -200,6 +199,21 @@ static void do_restart(struct run *run)
 	damage_tail(run, node);
 	cluster_restart(run->cluster, node);
 	self->disk_waits = run->weather.disks_wait;
+}
+
+/** All crash, and only some return. These have time to elect a leader without the others. */
+static void do_outage(struct run *run)
+{
+	for (qr_node node = 1; node <= NODES; node++) {
+		do_crash(run, node);
+		if (below(run, 3) == 0)
+			continue;
+		do_restart(run, node);
+		run->cluster->nodes[node].disk_waits = false;
+	}
+	cluster_live_for(run->cluster, 5ull * CLUSTER_ELECTION_NS);
+	for (qr_node node = 1; node <= NODES; node++)
+		run->cluster->nodes[node].disk_waits = run->weather.disks_wait;
 }
 
 static void do_cut(struct run *run)
@@ -296,7 +310,7 @@ static void do_something(struct run *run)
 			      weather->tick,	 weather->propose,   weather->flush,
 			      weather->crash,	 weather->restart,   weather->cut,
 			      weather->heal,	 weather->read,	     weather->fail,
-			      weather->transfer, weather->change};
+			      weather->transfer, weather->change,    weather->outage};
 	uint64_t sum = 0;
 	uint64_t dice;
 	unsigned kind = 0;
@@ -323,10 +337,10 @@ static void do_something(struct run *run)
 		cluster_flush(run->cluster, node, (uint32_t)below(run, 8));
 		break;
 	case 6:
-		do_crash(run);
+		do_crash(run, any_node(run));
 		break;
 	case 7:
-		do_restart(run);
+		do_restart(run, any_node(run));
 		break;
 	case 8:
 		do_cut(run);
@@ -336,6 +350,9 @@ static void do_something(struct run *run)
 		break;
 	case 13:
 		do_change(run);
+		break;
+	case 14:
+		do_outage(run);
 		break;
 	default:
 		do_client(run, kind == 10, kind == 11);
