@@ -234,25 +234,49 @@ static void an_idle_client_sleeps(void **state)
 	assert_true(dp_client_next_deadline(fake->client) == UINT64_MAX);
 }
 
+static void answer_step(qr_node from, enum wire_transaction_state state)
+{
+	const struct wire_header header = {.from = from, .cluster = FAKE_CLUSTER};
+	const struct dp_pending *pending = &fake->client->pending[0];
+	uint8_t bytes[512];
+	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
+
+	assert_true(pending->used);
+	wire_begin(&writer);
+	wire_put_step_reply(&writer, FAKE_GROUP,
+			    &(struct wire_step_reply){.request = pending->request, .state = state});
+	fake_deliver(fake, bytes, wire_finish(&writer, &header));
+}
+
 static void a_step_goes_to_the_node_that_answered_the_last_one(void **state)
 {
-	const struct wire_header header = {.from = 3, .cluster = FAKE_CLUSTER};
 	const struct dp_pending *pending = &fake->client->pending[0];
 	const struct dp_question ask = question();
 	const struct wire_step step = {0};
-	uint8_t bytes[512];
-	struct qr_writer writer = qr_writer_over(bytes, sizeof(bytes));
 
 	(void)state;
 	assert_int_equal(dp_client_ask_step(fake->client, &ask, &step), QR_OK);
 	assert_int_equal(pending->route.target, 1);
-	wire_begin(&writer);
-	wire_put_step_reply(&writer, FAKE_GROUP,
-			    &(struct wire_step_reply){.request = pending->request});
-	fake_deliver(fake, bytes, wire_finish(&writer, &header));
+	answer_step(3, WIRE_TRANSACTION_PREPARED);
 	assert_int_equal(answers, 1);
 	assert_int_equal(dp_client_ask_step(fake->client, &ask, &step), QR_OK);
 	assert_int_equal(pending->route.target, 3);
+}
+
+static void the_verdict_of_the_home_overrules_the_votes(void **state)
+{
+	const struct wire_transaction_id id = {.home = FAKE_GROUP, .number = 1};
+	struct dp_resolution resolution;
+
+	(void)state;
+	dp_resolution_ask(&resolution, fake->client, &id, SECOND);
+	answer_step(1, WIRE_TRANSACTION_PREPARED);
+	dp_resolution_turn(&resolution);
+	assert_int_equal(resolution.phase, DP_RESOLUTION_DECIDE);
+	assert_int_equal(resolution.state, WIRE_TRANSACTION_COMMITTED);
+	answer_step(1, WIRE_TRANSACTION_ABORTED);
+	assert_int_equal(resolution.phase, DP_RESOLUTION_DONE);
+	assert_int_equal(resolution.state, WIRE_TRANSACTION_ABORTED);
 }
 
 static void steps_that_time_out_try_one_node_after_another(void **state)
@@ -316,6 +340,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(the_status_is_asked_of_one_core, start, finish),
 		cmocka_unit_test_setup_teardown(a_step_goes_to_the_node_that_answered_the_last_one,
 						start, finish),
+		cmocka_unit_test_setup_teardown(the_verdict_of_the_home_overrules_the_votes, start,
+						finish),
 		cmocka_unit_test_setup_teardown(steps_that_time_out_try_one_node_after_another,
 						start, finish),
 		cmocka_unit_test_setup_teardown(only_awaited_resolutions_share_further_questions,
