@@ -15,7 +15,7 @@
 static void read_endorsements(const uint8_t *data, size_t size_bytes)
 {
 	const struct seal_key key = {.id = 1};
-	char *text = strndup((const char *)data, size_bytes);
+	char *text = memcpy(calloc(size_bytes + 1, 1), data, size_bytes);
 	char *lines = ctl_authority_endorsements(&key, text);
 	char *again = ctl_authority_endorsements(&key, lines);
 
