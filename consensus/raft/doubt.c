@@ -164,8 +164,12 @@ qr_nodes raft_doubt_tick(struct raft_group *group, struct qr_effects *effects)
 {
 	struct raft_doubt *doubt = &group->doubt;
 	struct raft_survey *survey = &doubt->survey;
-	/* If this log is far behind, only a candidate may know today's voters. */
-	qr_nodes asked = other_voters(group) | doubt->candidate;
+	/*
+	 * If this log is far behind, only a candidate or the leader may know today's voters. The
+	 * question also tells the leader to send the lost entries again.
+	 */
+	qr_nodes asked = other_voters(group) | doubt->candidate |
+			 (group->leader != 0 ? qr_nodes_of(group->leader) : 0);
 
 	doubt->awaits = other_voters(group) & ~survey->answered & ~doubt->given_up;
 	if (other_voters(group) == 0 && group->state.doubt.index == QR_INDEX_UNKNOWN &&

@@ -233,6 +233,25 @@ static void the_outgoing_voters_may_have_committed_alone(void **state)
 	expect_recovery(cluster);
 }
 
+/* Until it is asked, the leader believes that the replica has all that it once acknowledged. */
+static void the_lost_entries_may_have_named_the_leader(void **state)
+{
+	(void)state;
+	for (unsigned engine = QR_ENGINE_RAFT; engine <= QR_ENGINE_PAXOS; engine++) {
+		struct cluster *cluster = begin(3, 3, engine, 0);
+
+		assert_true(cluster_change(cluster, 1, NODES_1_4_5, 0));
+		cluster_live_for(cluster, LONG_NS);
+		cluster_transfer(cluster, 1, 5);
+		cluster_live_for(cluster, LONG_NS);
+		assert_int_equal(cluster_leader(cluster), 5);
+		cluster_crash(cluster, 2, 0);
+		cluster_crash(cluster, 3, 0);
+		restart_in_doubt(cluster, 4, 2, CLUSTER_LOG_MAX);
+		expect_recovery(cluster);
+	}
+}
+
 static void start_rig(void)
 {
 	rig_start(&rig, 3, 4, "");
@@ -308,6 +327,7 @@ int main(void)
 		cmocka_unit_test(the_lost_entries_may_have_changed_the_voters),
 		cmocka_unit_test(the_incoming_voters_may_have_committed_alone),
 		cmocka_unit_test(the_outgoing_voters_may_have_committed_alone),
+		cmocka_unit_test(the_lost_entries_may_have_named_the_leader),
 		cmocka_unit_test(answers_count_only_from_a_later_term),
 		cmocka_unit_test(only_a_proposer_that_covers_the_doubt_gets_a_promise),
 		cmocka_unit_test(the_doubt_ends_only_when_the_entries_are_durable),
