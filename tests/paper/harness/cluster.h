@@ -27,7 +27,7 @@
 #define CLUSTER_TERM_MAX 65536 /* a ballot of Paxos takes 64 terms */
 #define CLUSTER_PACKETS_MAX 512
 #define CLUSTER_WRITES_MAX 512
-#define CLUSTER_HELD_MAX 256
+#define CLUSTER_HELD_MAX 1024 /* each entry of a range may get its own acknowledgement */
 #define CLUSTER_READS_MAX 1024
 
 #define CLUSTER_ELECTION_NS 100000000u
