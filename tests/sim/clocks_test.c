@@ -3,6 +3,7 @@
  * time, and that the times of a log never go back, is checked after every turn (faults.c).
  */
 #include "dataplane/node/cluster/clock.h"
+#include "dataplane/node/group/life.h"
 #include "tests/sim/story.h"
 
 #define HOUR_NS ((int64_t)3600 * 1000000000)
@@ -278,6 +279,35 @@ static void times_go_on_after_a_start_with_clocks_that_are_behind(void **state)
 	}
 }
 
+/*
+ * A machine with an empty battery boots in the last century, and at once leads a log that was idle.
+ * It sends no such time to its peers, so their readings come only in turn.
+ */
+static void a_leader_that_has_just_started_backdates_nothing(void **state)
+{
+	(void)state;
+	for (unsigned s = 0; s < 4; s++) {
+		struct story *story = begin(470 + s, 3);
+		qr_node leader = story_leader(story);
+		qr_node booted = story_next(story, leader, 1);
+		struct qr_event transfer = {.kind = QR_EVENT_TRANSFER, .peer = booted};
+
+		story->world.quiet = true;
+		story_run(story, KEPT / 2 + s * STORY_SECOND / 2);
+		set_clock(story, booted, -10000 * DAY_NS);
+		assert_true(sim_node_crash(&story->world, booted, false,
+					   story->world.now_ns + STORY_MS));
+		STORY_AWAIT(story, story_all_run(story));
+		dp_group_step(story->world.nodes[leader].core, story_group(story, leader),
+			      &transfer);
+		STORY_AWAIT(story, sim_oracle_leader(&story->world, 1) == booted);
+		story->world.quiet = false;
+		story_run_acked(story, 100);
+		run_until_more_is_gone(story);
+		story_end(story);
+	}
+}
+
 /* The monotonic clock almost stops, as it does while a virtual machine is suspended. */
 static void a_slow_monotonic_clock_does_not_backdate_entries(void **state)
 {
@@ -348,6 +378,7 @@ int main(void)
 		cmocka_unit_test(full_disks_are_freed_in_time_after_a_step),
 		cmocka_unit_test(a_group_outlasts_steps_and_full_disks),
 		cmocka_unit_test(times_go_on_after_a_start_with_clocks_that_are_behind),
+		cmocka_unit_test(a_leader_that_has_just_started_backdates_nothing),
 		cmocka_unit_test(a_slow_monotonic_clock_does_not_backdate_entries),
 		cmocka_unit_test(a_pause_moves_no_clock),
 		cmocka_unit_test(one_early_reading_postdates_no_entry),

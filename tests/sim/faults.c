@@ -474,6 +474,7 @@ static void check_clocks(struct sim_world *world, qr_node id)
 	    !sim_plan_compacts(world->plan)) {
 		world->nodes[id].core->cluster.clock.look_at_ns = UINT64_MAX;
 		world->nodes[id].core->cluster.clock.owed = 0;
+		world->nodes[id].core->cluster.clock.asks_until_ns = 0;
 	}
 	for (qr_node node = 1; node <= world->plan->node_count; node++) {
 		if (world->nodes[node].wall_offset_ns != 0)

@@ -9,10 +9,11 @@
  *   - If all clocks jump forward together, earlier records do not become older: their age is what
  *     the monotonic clock has measured.
  *
- * A crash forgets all readings. A starting node delays nothing else, but expires no record by age
- * until it or a peer has followed the agreed time for an hour. So a clock that is set soon after
- * the machines boot does no harm. A node also learns of earlier jumps from its peers, and
- * stores the latest one in its directory, for a restart of all nodes.
+ * A crash forgets all readings. A starting node appends nothing until it has new ones, because its
+ * own clock may be far behind. It expires no record by age until it or a peer has followed the
+ * agreed time for an hour. So a clock that is set soon after the machines boot does no harm. A node
+ * also learns of earlier jumps from its peers, and stores the latest one in its directory, for a
+ * restart of all nodes.
  *
  * Restored data may be older than every limit. So for a week after a restore, ages count from the
  * restore at the earliest. The history file has its time, so a crash does not end that.
@@ -23,6 +24,7 @@
 #include "dataplane/node/lookup.h"
 
 #define READING_VALID_NS (86400 * QR_SECOND)	  /* a silent peer's reading lasts this long */
+#define ASKING_NS (10 * QR_SECOND)		  /* peers with implausible clocks never answer */
 #define SETTLED_NS (3600 * QR_SECOND)		  /* longest wait before records expire */
 #define RESTORED_NS (7 * QR_SECOND * 86400)	  /* longest wait after a restore */
 #define SCARCE_PART 20u				  /* of the disk; the status warns at a tenth */
@@ -236,15 +238,22 @@ static void send_owed_clocks(struct dp_core *core)
 	}
 }
 
+static bool is_asking(const struct dp_core *core)
+{
+	return !core->cluster.clock.known && core->now_ns < core->cluster.clock.asks_until_ns;
+}
+
 /**
- * A peer gets its first reading as soon as it is heard. After that the peers take turns, one a
- * second, and each node starts with a different peer.
+ * A peer gets its first reading as soon as it is heard, and more while this node asks for the time.
+ * After that the peers take turns, one a second, and each node starts with a different peer.
  */
 static void choose_peers(struct dp_core *core)
 {
 	struct dp_clock *clock = &core->cluster.clock;
 	bool next = core->now_ns >= clock->next_at_ns;
 
+	if ((clock->told | clock->owed) == 0)
+		clock->asks_until_ns = core->now_ns + ASKING_NS;
 	if (next) {
 		clock->next_at_ns = core->now_ns + QR_SECOND;
 		clock->next++;
@@ -254,7 +263,7 @@ static void choose_peers(struct dp_core *core)
 		bool has_turn = next && (clock->next + core->config.node) % core->peer_count == p;
 
 		if (peer->heard_ns != 0 &&
-		    (has_turn || !qr_nodes_has(clock->told, peer->config.node)))
+		    (has_turn || is_asking(core) || !qr_nodes_has(clock->told, peer->config.node)))
 			clock->owed |= qr_nodes_of(peer->config.node);
 	}
 }
@@ -350,6 +359,8 @@ bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 			told.agreed_ns - core->now_ns;
 	}
 	compare_clocks(core);
+	if (clock->known && told.agreed_ns == 0)
+		clock->owed |= qr_nodes_of(peer->config.node);
 	learn_leap(core, &told);
 	return true;
 }
@@ -387,6 +398,11 @@ uint64_t dp_clock_stamp(const struct dp_core *core)
 static bool has_majority(const struct dp_group *group, qr_nodes nodes)
 {
 	return qr_configuration_has_majority(&group->status->configuration, nodes);
+}
+
+bool dp_clock_can_stamp(const struct dp_core *core, const struct dp_group *group)
+{
+	return !is_asking(core) || has_majority(group, core->cluster.clock.heard);
 }
 
 /** Make all earlier stamps look at most `since_ns` old. */

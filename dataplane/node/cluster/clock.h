@@ -54,6 +54,7 @@ struct dp_clock {
 	struct dp_clock_reading readings[DP_PEERS_MAX]; /* by peer position */
 	qr_ns look_at_ns;				/* when to compare them next */
 	qr_ns next_at_ns;				/* when the next peer gets a reading */
+	qr_ns asks_until_ns; /* without an agreed time, peers are asked and leaders wait so long */
 	uint32_t next;
 	qr_nodes told; /* peers that have been sent a reading since the start */
 	qr_nodes owed; /* peers that must get a reading at once */
@@ -80,6 +81,8 @@ bool dp_clock_receive(struct dp_core *core, const struct dp_peer *peer,
 		      const struct qr_reader *messages);
 /** The agreed time, or this node's own until there is one; ns since 1970. */
 uint64_t dp_clock_time(const struct dp_core *core);
+/** False while a new leader of the group must wait for its voters' clocks after a start. */
+bool dp_clock_can_stamp(const struct dp_core *core, const struct dp_group *group);
 /** The append time for an entry that closes now, in ns since 1970; 0: unknown. */
 uint64_t dp_clock_stamp(const struct dp_core *core);
 /** The clock for all ages in a group. All zeros unless most of its voters agree on the time. */

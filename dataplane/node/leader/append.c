@@ -68,7 +68,8 @@ static bool learn_last_time(struct dp_core *core, struct dp_group *group)
 {
 	qr_index last = store_log_last(group->log);
 
-	group->leader.last_time_ns = store_log_time(group->log, last);
+	if (group->leader.last_time_ns == 0)
+		group->leader.last_time_ns = store_log_time(group->log, last);
 	if (group->leader.last_time_ns == 0 && group->partition->applied == last)
 		group->leader.last_time_ns = group->partition->applied_time_ns;
 	return last == 0 || group->leader.last_time_ns != 0 || read_last_time(core, group);
@@ -184,7 +185,7 @@ static enum qr_error open_entry(struct dp_core *core, struct dp_group *group,
 void dp_append_noop(struct dp_core *core, struct dp_group *group)
 {
 	QR_ASSERT(group->status->role == QR_ROLE_LEADER);
-	if (!learn_last_time(core, group))
+	if (!learn_last_time(core, group) || !dp_clock_can_stamp(core, group))
 		return;
 	if (open_entry(core, group, QR_ENTRY_NOOP, 0) != QR_OK)
 		return; /* the last leader's entries fill the window: try again next turn */
