@@ -836,6 +836,7 @@ static void prepare_snapshots(bool leading)
 	const struct rig_disk *disk = &play.rig->disks[0];
 
 	for (unsigned turn = 0; disk->file_bytes[3] == 0; turn++) {
+		QR_ASSERT(turn < 100);
 		if (leading) {
 			use(8);
 			wait_as_leader();

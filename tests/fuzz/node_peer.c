@@ -69,6 +69,7 @@ void peer_agree(struct rig *rig)
 {
 	for (unsigned round = 0; round < 12; round++) {
 		rig->now_ns += RIG_TIMEOUT_NS / 4;
+		rig->core->cluster.clock.asks_until_ns = 0; /* only peer_tell_time sends a clock */
 		rig_drain(rig);
 		for (uint32_t age = 0; age < 2 * RIG_GROUPS; age++) {
 			const struct rig_sent *sent =
